@@ -5,7 +5,7 @@ import { EnsembleRun } from "./ensemble-run.ts";
 import type { Report, RunOptions } from "./report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { checkBusyWaiting } from "../checkers/busy-waiting.ts";
-import { converge, recover } from "./phases/recovery.ts";
+import { converge, finishLimitOf, recover } from "./phases/recovery.ts";
 import { failLeader } from "./phases/faulty-leader.ts";
 import { isWaived } from "../faults/waivers.ts";
 import { checkFinalHistory } from "./phases/final-history.ts";
@@ -19,6 +19,7 @@ import { poison } from "../world/kernel/poison.ts";
 import { withReleased } from "../../core/released.ts";
 import { checkExpectations, expectationsEndOf } from "./expectations.ts";
 import { departuresOf, formatDepartures } from "./account-notes.ts";
+import { checkOpenSteps, openStepsOf } from "./unanswered-steps.ts";
 
 const AFTER_LOSS = "the clients' results, after a loss of data";
 
@@ -69,8 +70,18 @@ function runPhases(run: EnsembleRun): void {
   checkBusyWaiting(run.ensemble, run.report);
 }
 
+/** A run whose liveness is waived has not waited for its clients. */
+function awaitOpenSteps(run: EnsembleRun): void {
+  const { scenario, history, report } = run;
+  const open = openStepsOf(scenario, history).reverse();
+  if (open.length === 0) return;
+  run.runUntil(finishLimitOf(run), () => open.every(({ client, step }) => history.checkedSteps.of(client).has(step)));
+  checkOpenSteps(scenario, history, report);
+}
+
 function awaitExpectations(run: EnsembleRun): void {
   const { scenario, verdict, history, leaders, report } = run;
+  verdict.checkUnlessFailed(() => awaitOpenSteps(run));
   const end = expectationsEndOf(scenario, run.now);
   if (end === undefined) return;
   run.runTo(end);

@@ -47,6 +47,7 @@ import { finding } from "../base/finding.ts";
 import { afterDelays, diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
 import { checkExpectations, expectationsEndOf } from "./expectations.ts";
+import { checkOpenSteps } from "./unanswered-steps.ts";
 import { accountOf } from "./account.ts";
 import { NOTICED_WITHIN, RemovedFiles } from "../checkers/removed-files.ts";
 
@@ -177,6 +178,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       report("E2", finding`a session that no client keeps alive does not expire in time`);
   };
   const awaitExpectations = (): void => {
+    verdict.checkUnlessFailed(() => checkOpenSteps(scenario, history, report));
     const end = expectationsEndOf(scenario, now());
     if (end === undefined) return;
     run(end - now(), () => false);

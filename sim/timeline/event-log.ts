@@ -110,8 +110,10 @@ export class EventLog implements Observer {
       const early = cutShort === 0 ? "" : `; ${plural(cutShort, "connection")} ended early or got no answer`;
       all.push({ at, kind: "visited", host: client, text: `${MISBEHAVIOURS[how].does}, at ${server}${early}` });
     }
-    for (const { client, request, at } of unsent)
-      all.push({ at, kind: "unsent", host: client, text: `${formatAct(request)}: the call fails before it is sent` });
+    for (const { client, request, at, isExpired } of unsent) {
+      const how = isExpired === true ? "fails with SESSIONEXPIRED" : "fails";
+      all.push({ at, kind: "unsent", host: client, text: `${formatAct(request)}: the call ${how} before it is sent` });
+    }
     for (const { client, server, from, to } of timeouts) {
       const text = `closes its connection to ${server}: no reply for ${Math.round((to - from) / MICROS_PER_MILLI)} ms`;
       all.push({ at: to, kind: "closed", host: client, text });

@@ -25,7 +25,8 @@ import type { Dialect } from "./dialect.ts";
 import { splitWatches } from "./dialect.ts";
 import { connectRequestOf, explainAcceptance, modesOf, writeSetWatches } from "./handshake.ts";
 import { typeOf, writeBody } from "./encode.ts";
-import { EXPECTED_RESULT, unmetExpectation } from "./expect.ts";
+import { EXPECTED_RESULT, expectsExpiry, hasExpectation, unmetExpectation } from "./expect.ts";
+import { ExpiredSession } from "./expired-session.ts";
 import type { Call, Connection, KeepAlive, Rearmed } from "./history.ts";
 import { FATAL_XID } from "./misbehaviours.ts";
 import type { SideConnections } from "./side-connections.ts";
@@ -53,6 +54,7 @@ export class SimClient implements ScenarioClient {
   readonly #options: SimClientOptions;
   readonly #frames: FrameBuffer = new FrameBuffer(FRAME_MAX);
   readonly #out: Writer = new Writer();
+  readonly #expiredSession: ExpiredSession;
   #program: Program;
   /** This process's clock at the start of the simulation. */
   #origin: Millis = 0;
@@ -99,6 +101,7 @@ export class SimClient implements ScenarioClient {
   constructor(options: SimClientOptions) {
     this.#options = options;
     this.#program = options.program;
+    this.#expiredSession = new ExpiredSession(options);
   }
 
   get session(): SessionId {
@@ -126,6 +129,7 @@ export class SimClient implements ScenarioClient {
   /** After a restart the client continues its program with a new session. */
   onStarted(cx: Context): void {
     if (this.#wasStarted) {
+      this.#expiredSession.isInUse = false;
       this.#forgetSession();
       return this.#onDisconnected(cx, false);
     }
@@ -140,7 +144,7 @@ export class SimClient implements ScenarioClient {
     cx.halt(0, "asked to");
   }
   deadline(): Millis {
-    return this.#wakeAt;
+    return Math.min(this.#wakeAt, Math.ceil(this.#expiredSession.dueAt(this.#program) + this.#origin));
   }
 
   onConnected(cx: Context): void {
@@ -183,6 +187,7 @@ export class SimClient implements ScenarioClient {
   }
 
   onDeadline(cx: Context): void {
+    this.#expiredSession.rejectDueSteps(this.#program, cx.now - this.#origin);
     if (this.#conn === undefined) return this.#connect(cx);
     const waits = !this.#ready || this.#sent.length > 0 || this.#sentAt > this.#receivedAt;
     const silence = cx.now - this.#receivedAt;
@@ -202,6 +207,7 @@ export class SimClient implements ScenarioClient {
     // served.
     if (readOnly && this.#session !== SESSION_NONE && cx.now - this.#servedAt > (4 * sessionTimeout) / 3) {
       this.#forgetSession();
+      this.#expiredSession.isInUse = true;
       this.#program.onLost?.(true, cx.now - this.#origin);
     }
     this.#server = this.#nextServer ?? [...servers.keys()][prng.below(servers.size)]!;
@@ -215,8 +221,12 @@ export class SimClient implements ScenarioClient {
   #runDueSteps(cx: Context): void {
     const { pipeline } = this.#options;
     const now = cx.now - this.#origin;
+    this.#expiredSession.rejectDueSteps(this.#program, now);
     let step = this.#program.next();
     while (this.#ready && step !== undefined && step.at <= now && this.#sent.length < pipeline) {
+      // After a long pause the connection may be closed already. Only a handshake tells whether the session is alive.
+      if (expectsExpiry(step) && cx.now - this.#sentAt > this.#timeout) return this.#disconnect(cx);
+      this.#expiredSession.isInUse = false;
       this.#program.taken(now);
       this.#runStep(cx, step);
       step = this.#program.next();
@@ -344,7 +354,10 @@ export class SimClient implements ScenarioClient {
     }
     if (timeOut <= 0) {
       if (readOnly) this.#report("E2", "had its session expired by a server without a quorum");
-      if (this.#session !== SESSION_NONE) this.expired++;
+      if (this.#session !== SESSION_NONE) {
+        this.expired++;
+        this.#expiredSession.isInUse = true;
+      }
       this.#forgetSession();
       cx.close(this.#conn!);
       return this.#onDisconnected(cx, true);
@@ -450,6 +463,8 @@ export class SimClient implements ScenarioClient {
   }
 
   #checkExpected(call: Call): void {
+    if (!hasExpectation(call.request)) return;
+    this.#options.history.checkedSteps.of(this.#options.name).add(call.request);
     const unmet = unmetExpectation(call, this.#options.program);
     if (unmet !== undefined) this.#report(EXPECTED_RESULT, unmet);
   }

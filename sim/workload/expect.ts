@@ -1,14 +1,16 @@
 /** Compares the result of a step with its `expect`, `within` and `notWithin`. */
 import { Reader } from "../../core/jute/reader.ts";
+import { Code } from "../../core/protocol/codes.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
 import { errorOf, pathsOf } from "./history.ts";
 import type { Call } from "./history.ts";
 import type { Program } from "./program.ts";
-import type { ExpectedReply, Step } from "./steps.ts";
-import { formatAct } from "./steps.ts";
+import type { Act, ExpectedReply, Request, Step } from "./steps.ts";
+import { formatAct, isRequest } from "./steps.ts";
 import type { Finding } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
 import { WRITTEN_INDEX } from "../base/repeat.ts";
+import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 
 export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
@@ -16,13 +18,51 @@ export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
 /** Used in place of an invariant's id. The expectation belongs to the scenario, so it applies whatever the faults. */
 export const EXPECTED_RESULT = "unexpected result";
 
+export const NO_REPLY: Omit<StepResult, "request"> = { answered: Infinity, err: Code.OK, body: new Uint8Array(0) };
+
+export function hasExpectation(act: Act): boolean {
+  const { expect, within, notWithin } = act as Step;
+  return (expect ?? within ?? notWithin) !== undefined && isRequest(act);
+}
+
+export function expectsExpiry(act: Act): boolean {
+  const { expect } = act as Step;
+  return expect !== undefined && isRequest(act) && [expect].flat().includes("SESSIONEXPIRED");
+}
+
+/** The result of a call that the client itself rejects, because its session has expired. */
+export function expiredResult(request: Request, at: Micros): StepResult {
+  return { ...NO_REPLY, request, answered: at, err: Code.SESSIONEXPIRED };
+}
+
 /** Undefined if the call went as its step expects. A call without a reply has lost its connection. */
 export function unmetExpectation(call: StepResult, program: Program): Finding | undefined {
   const step = call.request as Step;
   const wrong = wrongResult(call, step) ?? wrongTime(call, step);
-  if (wrong === undefined) return undefined;
+  return wrong === undefined ? undefined : findingOf(call, `gets ${wrong}`, program);
+}
+
+/** For a request that never ends. Undefined if its step needs no reply. */
+export function unmetWithoutResult(
+  step: Step,
+  program: Pick<Program, "steps">,
+  wasSent: () => boolean,
+): Finding | undefined {
+  const call = { ...NO_REPLY, request: step as Request };
+  if ((wrongResult(call, step) ?? wrongTime(call, step)) === undefined) return undefined;
+  const { expect = "a reply", within } = step;
+  const expected = `${formatResults(expect)}${within === undefined ? "" : ` within ${within} ms`}`;
+  return findingOf(
+    call,
+    `the request is never ${wasSent() ? "answered" : "sent"}, but the step expects ${expected}`,
+    program,
+  );
+}
+
+function findingOf(call: StepResult, wrong: string, program: Pick<Program, "steps">): Finding {
+  const step = call.request as Step;
   const place = `steps.${WRITTEN_INDEX.get(step) ?? program.steps?.indexOf(step)}, due at ${step.at} ms`;
-  return finding`${{ paths: pathsOf(call), as: formatAct(call.request) }} and gets ${wrong} (${place})`;
+  return finding`${{ paths: pathsOf(call), as: formatAct(call.request) }} and ${wrong} (${place})`;
 }
 
 function wrongTime({ answered }: StepResult, { at, expect, within, notWithin }: Step): string | undefined {
@@ -41,10 +81,15 @@ function wrongResult(call: StepResult, { expect }: Step): string | undefined {
   const reply = status === "OK" ? replyOf(call) : undefined;
   const allowed = [expect].flat();
   if (allowed.some((one) => (typeof one === "string" ? one === status : matches(one, reply)))) return undefined;
-  const formatValue = (result: string | ExpectedReply): string =>
-    typeof result === "string" ? result : JSON.stringify(result);
   const got = reply !== undefined && allowed.some((one) => typeof one !== "string") ? reply : status;
-  return `${formatValue(got)}, but the step expects ${allowed.map(formatValue).join(" or ")}`;
+  return `${formatResults(got)}, but the step expects ${formatResults(allowed)}`;
+}
+
+function formatResults(results: NonNullable<Step["expect"]>): string {
+  return [results]
+    .flat()
+    .map((one) => (typeof one === "string" ? one : JSON.stringify(one)))
+    .join(" or ");
 }
 
 function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boolean {

@@ -3,10 +3,11 @@ import type { Millis } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import { Code, codeName } from "../../core/protocol/codes.ts";
+import { DefaultMap } from "../base/default-map.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { CallerLog } from "./library/caller-log.ts";
-import type { MisbehaviourName, Request } from "./steps.ts";
+import type { Act, MisbehaviourName, Request } from "./steps.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { readMultiResponse } from "../../core/protocol/multi.ts";
@@ -155,8 +156,15 @@ export class ClientHistory {
   readonly calls: Call[] = [];
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
-  /** The steps with an `expect` that ended in the client library's queue. */
-  readonly unsent: { readonly client: string; readonly request: Request; readonly at: Micros }[] = [];
+  /** The steps with an `expect` that ended in the client library's queue, or in an expired session. */
+  readonly unsent: {
+    readonly client: string;
+    readonly request: Request;
+    readonly at: Micros;
+    readonly isExpired?: boolean;
+  }[] = [];
+  /** For each client, the steps that have ended and were compared with their expectation. */
+  readonly checkedSteps: DefaultMap<string, Set<Act>> = new DefaultMap(() => new Set());
   /** For each client, when it took each of its steps. */
   readonly stepsTakenAt: Map<string, readonly Micros[]> = new Map();
   readonly keepAlives: KeepAlive[] = [];

@@ -183,7 +183,10 @@ export interface ExpectedReply {
   /** In any order. */
   readonly children?: readonly string[];
 }
-/** "OK", the name of an error such as "NONODE", "CONNECTIONLOSS" for no reply, or the fields of the reply. */
+/**
+ * "OK", the name of an error such as "NONODE", "CONNECTIONLOSS" for no reply, or the fields of the reply. After an
+ * expiry, a step that expects "SESSIONEXPIRED" gets that error, and any other step uses a new session.
+ */
 export type ExpectedResult = string | ExpectedReply;
 
 /** An action of a client. Steps run in order, no earlier than `at`, and wait for a connection. */

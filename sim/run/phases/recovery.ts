@@ -1,4 +1,5 @@
 /** The liveness checks that every run has after its faults: recovery first, and convergence last. */
+import type { Millis } from "../../../core/actor.ts";
 import { counterOf } from "../../../core/base/zxid.ts";
 import { mustHold } from "../../checkers/waivers/exceptions.ts";
 import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";
@@ -17,10 +18,13 @@ export function recover(run: EnsembleRun): void {
   ensemble.start(...serversOf(scenario), ...clientsOf(scenario));
   run.expect("L1", finding`no leader that all servers follow`, run.limitAfterDelays, () => ensemble.united());
   if (!mustHold(run.waivers, "L1")) return;
-  const longest = Math.max(0, ...scenario.clients.map(({ sessionTimeout }) => sessionTimeout));
-  run.expect("L1", finding`clients do not finish`, run.limitAfterDelays + 4 * longest + DONE_WITHIN, () =>
-    run.isServed(),
-  );
+  run.expect("L1", finding`clients do not finish`, finishLimitOf(run), () => run.isServed());
+}
+
+/** The time that clients get to finish their steps. */
+export function finishLimitOf(run: EnsembleRun): Millis {
+  const longest = Math.max(0, ...run.scenario.clients.map(({ sessionTimeout }) => sessionTimeout));
+  return run.limitAfterDelays + 4 * longest + DONE_WITHIN;
 }
 
 /** A removal outlasts the healing, because a member leaves its role only when it notices. */

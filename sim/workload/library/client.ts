@@ -12,6 +12,7 @@ import type { ClientConfig } from "../../../core/client/config.ts";
 import { DEFAULT_CLIENT_CONFIG } from "../../../core/client/config.ts";
 import type { ClientState } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
+import { ExpiredSession } from "../expired-session.ts";
 import type { Program } from "../program.ts";
 import type { ScenarioClient, ScenarioClientOptions } from "../scenario-client.ts";
 import type { SideConnections } from "../side-connections.ts";
@@ -55,6 +56,7 @@ export class LibraryClient implements ScenarioClient {
   expired = 0;
   readonly #options: LibraryClientOptions;
   readonly #caller: Caller;
+  readonly #expiredSession: ExpiredSession;
   #program: Program;
   #session: LibrarySession | undefined;
   #lastZxidSeen: Zxid = ZXID_ZERO;
@@ -75,6 +77,7 @@ export class LibraryClient implements ScenarioClient {
     const { name, history } = options;
     this.#options = options;
     this.#program = options.program;
+    this.#expiredSession = new ExpiredSession(options);
     const report = (invariant: InvariantId, found: Finding | string): void =>
       options.report(invariant, finding`${{ host: name }} ${found}`);
     this.#caller = { name, history, program: options.program, users: [], lastZxid: 0, report };
@@ -118,6 +121,7 @@ export class LibraryClient implements ScenarioClient {
 
   /** After a restart the client continues its program with a new session. */
   onStarted(cx: Context): void {
+    this.#expiredSession.isInUse = false;
     if (this.#origin === undefined) this.#origin = this.#openAt = cx.now;
     else this.#forgetSession(cx);
   }
@@ -143,8 +147,13 @@ export class LibraryClient implements ScenarioClient {
     cx.halt(0, "asked to");
   }
   deadline(): Millis {
-    if (this.#session === undefined) return this.#openAt;
-    return Math.min(this.#session.client.deadline(), Math.ceil((this.#nextStep()?.at ?? Infinity) + this.#origin!));
+    const rejectAt = Math.ceil(this.#expiredSession.dueAt(this.#program) + (this.#origin ?? 0));
+    if (this.#session === undefined) return Math.min(rejectAt, this.#openAt);
+    return Math.min(
+      rejectAt,
+      this.#session.client.deadline(),
+      Math.ceil((this.#nextStep()?.at ?? Infinity) + this.#origin!),
+    );
   }
 
   /** Passes an event to the session, and then runs the steps that are due. */
@@ -159,7 +168,9 @@ export class LibraryClient implements ScenarioClient {
       this.#left = undefined;
       session.updateServers(cx, [...this.#options.servers.values()]);
     }
+    this.#expiredSession.rejectDueSteps(this.#program, this.#now);
     for (let step = this.#nextStep(); step !== undefined && step.at <= this.#now; step = this.#nextStep()) {
+      this.#expiredSession.isInUse = false;
       if (!isPossibleUnder(this.#chroot, step)) {
         this.#chroot = "";
         return this.#runStep(cx, session, { op: "abandon" });
@@ -234,7 +245,10 @@ export class LibraryClient implements ScenarioClient {
     let isResumed = false;
     const session = new LibrarySession(config, prng.next(), servers, this.#caller, {
       onState: (state: ClientState) => {
-        if (state === "expired") this.expired++;
+        if (state === "expired") {
+          this.expired++;
+          this.#expiredSession.isInUse = true;
+        }
         if (state !== "connected") return this.#program.onLost?.(state === "expired", this.#now);
         this.#program.onSession?.(this.session, isResumed, this.#now);
         isResumed = true;

@@ -17,7 +17,14 @@ import { callerPath, callerRequest, fullPath } from "./chroot.ts";
 import { explainOutcome } from "./results.ts";
 import { credentialsOf } from "../encode.ts";
 import type { StepResult } from "../expect.ts";
-import { EXPECTED_RESULT, unmetExpectation } from "../expect.ts";
+import {
+  EXPECTED_RESULT,
+  expectsExpiry,
+  expiredResult,
+  hasExpectation,
+  NO_REPLY,
+  unmetExpectation,
+} from "../expect.ts";
 import type { Call } from "../history.ts";
 import type { Request } from "../steps.ts";
 import { formatAct } from "../steps.ts";
@@ -43,7 +50,6 @@ export interface SessionObserver {
   onEvent(type: number, path: string): void;
 }
 
-const NO_REPLY = { answered: Infinity, err: Code.OK, body: new Uint8Array(0) };
 const LOSSES: ReadonlySet<number> = new Set([Code.CONNECTIONLOSS, Code.SESSIONEXPIRED, Code.REQUESTTIMEOUT]);
 
 export function credentialsFor(user: string): Credentials {
@@ -283,11 +289,11 @@ export class LibrarySession {
       if (type !== undefined) this.#observer.onEvent(type, event.path!);
     };
     const operation = operationOf(callerRequest(this.#root, request), onEvent);
-    const settled: Settled = (_outcome, sent) => {
+    const settled: Settled = (outcome, sent) => {
       const watch = sent === undefined || sent.answered === Infinity ? undefined : watchOf({ ...sent, request });
       if (watch !== undefined)
         this.#listeners.add((listener = { ...watch, since: sent!.zxid, users: sent!.users }), onEvent);
-      this.#onResult(request, sent);
+      this.#onResult(request, sent, outcome);
     };
     if (retry) this.#retries.call(cx, request, operation, settled);
     else this.#send(cx, { request }, operation, settled);
@@ -341,12 +347,13 @@ export class LibrarySession {
     return { resolve: settle, reject: settle };
   }
 
-  /** A step has ended. `outcome` is read for those that have no request of their own. */
+  /** A step has ended. `outcome` is read for those that have no reply of their own. */
   #onResult(request: Request, sent: Call | undefined, outcome?: unknown): void {
     const err = outcome instanceof ZooKeeperError ? outcome.errno : Code.OK;
     const isAnswered = (request.op === "addAuth" || request.op === "removeWatches") && !LOSSES.has(err);
     const result = sent ?? { ...NO_REPLY, request, ...(isAnswered && { answered: this.#caller.history.now, err }) };
-    this.#checkExpected(result);
+    // The library also rejects with SESSIONEXPIRED when its caller closes it.
+    this.#checkExpected(result, err === Code.SESSIONEXPIRED && !this.#isClosing && expectsExpiry(request));
     if (result.answered !== Infinity) this.#observer.onResult(sent);
   }
 
@@ -405,12 +412,15 @@ export class LibrarySession {
     return this.#now - this.#receivedAt >= Math.floor((this.#fields.timeout * thirds) / 3);
   }
 
-  #checkExpected(result: StepResult): void {
+  #checkExpected(result: StepResult, isExpired = false): void {
     const { name: client, history, program } = this.#caller;
     const { request, answered } = result;
     if ("expect" in request && answered === Infinity && !history.calls.some((call) => call.request === request))
-      history.unsent.push({ client, request, at: history.now });
-    const unmet = unmetExpectation(result, program);
+      history.unsent.push({ client, request, at: history.now, isExpired });
+    if (!hasExpectation(request)) return;
+    history.checkedSteps.of(client).add(request);
+    let unmet = unmetExpectation(result, program);
+    if (unmet !== undefined && isExpired) unmet = unmetExpectation(expiredResult(request, history.now), program);
     if (unmet !== undefined) this.#caller.report(EXPECTED_RESULT, unmet);
   }
 

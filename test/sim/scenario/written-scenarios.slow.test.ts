@@ -201,7 +201,7 @@ describe("invariants that are waived because a fault destroys data", () => {
     expect(run({ strict: true }).verdict[0]).toMatch(/^All invariants held/);
   });
 
-  test("a step's expected result is still checked, and a step that never ran is reported as unchecked", () => {
+  test("a step's expected result is still checked, even long after the faults have healed", () => {
     const withStep = (step: object): object => ({
       ...twoDisksLost,
       clients: twoDisksLost.clients.with(1, {
@@ -209,7 +209,7 @@ describe("invariants that are waived because a fault destroys data", () => {
       } as never),
     });
     expect(run(withStep({ at: 2000, expect: "OK" })).report.violation?.invariant).toBe("unexpected result");
-    expect(tell(withStep({ at: 20_000, expect: "OK" }))).toContain('Not checked: "expect" of 1 step');
+    expect(tell(withStep({ at: 20_000, expect: "OK" }))).toContain("NODEEXISTS");
   });
 
   test("the timeline attributes a zxid that is reused after the loss to the right request", () => {
