@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { ExitCode, StartError } from "../net/start-error.ts";
 import { FAST_ENSEMBLE } from "../sim/ensemble/ensemble.ts";
+import type { ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { apacheClassPath, ApacheProcess } from "./servers/apache.ts";
@@ -67,13 +68,18 @@ export function apacheServersOf(scenario: Scenario): { readonly launch: Launch; 
   };
 }
 
+/** Our real servers support the fault, and Apache's do not. */
+export function isLeftOutOnApache(fault: ScheduledFault): boolean {
+  return "fact" in fault.when && whyNotReal(fault) === undefined;
+}
+
 /** One line for each part of a scenario that our real servers support, and Apache's do not. */
 export function differencesOnApache(scenario: Scenario): string[] {
   const unknown = settingsOf(scenario).flatMap(([name]) => (KEYS.includes(name) || name in PROPERTIES ? [] : name));
   return [
     ...(unknown.length === 0 ? [] : [`left out: ${unknown.join(", ")} (not passed to Apache's servers)`]),
     ...scenario.faults
-      .filter((one) => "fact" in one.when && whyNotReal(one) === undefined)
+      .filter(isLeftOutOnApache)
       .map((one) => `left out: ${formatFault(one)} (Apache's servers report no protocol events)`),
   ];
 }

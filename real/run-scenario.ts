@@ -36,6 +36,7 @@ import { monotonicMicros } from "./servers/messages.ts";
 import type { Checked } from "./observe/ordered-events.ts";
 import { Walk } from "./observe/walk.ts";
 import type { RealWorld } from "./world.ts";
+import { whyNotReal } from "./world.ts";
 import type { Finding, ReportViolation } from "../sim/base/finding.ts";
 import { finding } from "../sim/base/finding.ts";
 import type { InvariantId } from "../sim/base/invariants.ts";
@@ -43,8 +44,10 @@ import { Verdict } from "../sim/run/verdict.ts";
 import { searchForOrder } from "../sim/checkers/history/linearizable.ts";
 import type { Waivers } from "../sim/faults/waivers.ts";
 import { checkExpectations, expectationsEndOf } from "../sim/run/expectations.ts";
+import { checkOpenSteps } from "../sim/run/unanswered-steps.ts";
+import { EXPECTED_RESULT } from "../sim/workload/expect.ts";
 import { LeaderLog } from "../sim/run/leader-log.ts";
-import { apacheServersOf } from "./apache-scenario.ts";
+import { apacheServersOf, isLeftOutOnApache } from "./apache-scenario.ts";
 import type { RealStrike } from "./fault-account.ts";
 import { hasTarget } from "./fault-account.ts";
 
@@ -66,6 +69,8 @@ export interface RealOptions {
 
 export interface RealReport {
   readonly violation: Violation | undefined;
+  /** The first expectation that was not met, if a fault that was left out may be the reason. */
+  readonly skippedExpectation: Violation | undefined;
   readonly timeline: Omit<Timeline, "report">;
   readonly log: EventLog;
   /** The guarantees that the faults can break, which were not checked. */
@@ -110,6 +115,13 @@ export async function runOnRealServers(scenario: Scenario, options: RealOptions 
   }
 }
 
+/** The earliest time at which a fault that is left out could have struck. Infinity if none is left out. */
+function leftOutFrom({ faults }: Scenario, { apache }: RealOptions): Micros {
+  return faults
+    .filter((one) => whyNotReal(one) !== undefined || (apache === true && isLeftOutOnApache(one)))
+    .reduce((first, { when }) => Math.min(first, "at" in when ? when.at * MICROS_PER_MILLI : 0), Infinity);
+}
+
 class RealRun {
   readonly #scenario: Scenario;
   readonly #options: RealOptions;
@@ -121,7 +133,13 @@ class RealRun {
   readonly #history: ClientHistory;
   readonly #prng: Prng;
   readonly #verdict: Verdict = new Verdict({ now: () => this.#elapsed, circumstancesAt: () => this.#world.waivers });
-  readonly #report: ReportViolation = this.#verdict.report;
+  /** Takes the unmet expectations that do not fail the run. The run goes on, so that its invariants are checked. */
+  readonly #skipped: Verdict = new Verdict({ now: () => this.#elapsed });
+  readonly #leftOutFrom: Micros;
+  readonly #report: ReportViolation = (invariant, found, when = this.#elapsed) => {
+    const isSkipped = invariant === EXPECTED_RESULT && when >= this.#leftOutFrom;
+    (isSkipped ? this.#skipped : this.#verdict).report(invariant, found, when);
+  };
   readonly #struck = new Map<number, RealStrike>();
   #lateness: Millis = 0;
 
@@ -129,6 +147,7 @@ class RealRun {
     this.#scenario = scenario;
     this.#options = options;
     this.#directory = directory;
+    this.#leftOutFrom = leftOutFrom(scenario, options);
     this.#prng = new Prng(scenario.seed);
     this.#logs = new Logs(path.join(directory, "logs"));
     const apache = options.apache === true ? apacheServersOf(scenario) : undefined;
@@ -227,9 +246,10 @@ class RealRun {
     await this.#expect("L1", "clients are not served", timeout, served);
   }
 
-  /** Checks what the scenario expects of the leader and of watch events. */
+  /** Checks what the scenario expects of unanswered steps, of the leader and of watch events. */
   async #awaitExpectations(): Promise<void> {
     const scenario = this.#scenario;
+    this.#verdict.checkUnlessFailed(() => checkOpenSteps(scenario, this.#history, this.#report));
     const end = expectationsEndOf(scenario, this.#now);
     if (end === undefined) return;
     await this.#until(end + REPORT_DELAY, () => false);
@@ -308,9 +328,17 @@ class RealRun {
     const end = `${factCount} events from ${this.#ensemble.names.length} processes in ${lasted} s`;
     const { violation } = this.#verdict.result();
     const waived = this.#verdict.withExcused(this.#world.waivers);
-    const ending = { violation, end, stalled: this.#verdict.hasStalled, isClientsView: this.#options.apache === true };
+    const skippedExpectation = violation === undefined ? this.#skipped.result().violation : undefined;
+    const ending = {
+      violation,
+      skippedExpectation,
+      end,
+      stalled: this.#verdict.hasStalled,
+      isClientsView: this.#options.apache === true,
+    };
     return {
       violation,
+      skippedExpectation,
       waived,
       timeline: buildTimeline(this.#scenario, eventLog, ending, { ...this.#options, budget: waived }),
       log: eventLog,
@@ -326,13 +354,14 @@ class RealRun {
   /** The history of the scenario's clients, without the final readers. */
   #scenarioHistory(): ClientEvents {
     const names = new Set(clientsOf(this.#scenario));
-    const { calls, connections, visits, timeouts } = this.#history;
+    const { calls, connections, visits, timeouts, unsent } = this.#history;
     const isOwn = ({ client }: { readonly client: string }): boolean => names.has(client);
     return {
       calls: calls.filter(isOwn),
       connections: connections.filter(isOwn),
       visits: visits.filter(isOwn),
       timeouts: timeouts.filter(isOwn),
+      unsent,
     };
   }
 

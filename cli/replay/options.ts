@@ -107,6 +107,8 @@ Limits:
   connectionTokens, phases and probes.
 - On real servers, time 0 is the end of the first election. --require-faults does not measure whether a faulty link
   had traffic.
+- If real servers leave a fault out and an expectation is then not met, the scenario is skipped. That gives exit
+  code 0, or 1 with --require-faults.
 - Apache's servers report no protocol events. So --apache leaves out the faults with a fact trigger, and polls the
   roles every 50 ms. Besides the expectations, it checks only that replies come in order, that writes are
   linearizable, and that the ensemble recovers.

@@ -10,7 +10,7 @@ import { formatFault } from "../../sim/faults/table.ts";
 import type { departuresOf } from "../../sim/run/account-notes.ts";
 import type { ReplayOptions } from "./options.ts";
 
-export const EXIT_CODES = { passed: 0, failed: 1, error: 2, interrupted: 130 } as const;
+export const EXIT_CODES = { passed: 0, skipped: 0, failed: 1, error: 2, interrupted: 130 } as const;
 
 /** These are fields of `replay --json`. A scenario that did not run to its end has only the first two. */
 export interface Result {
@@ -23,6 +23,8 @@ export interface Result {
   readonly seed?: number;
   readonly hash?: string | undefined;
   readonly violation?: Violation | undefined;
+  /** An expectation that was not met in a real run that left a fault out. */
+  readonly skippedExpectation?: Violation | undefined;
   readonly waivers?: Waivers["givesUp"];
   readonly unmetFaults?: readonly { readonly index: number; readonly outcome: string; readonly fault: string }[];
   readonly leftOut?: readonly string[];
@@ -31,6 +33,7 @@ export interface Result {
 export interface FinishedRun {
   readonly scenario: Scenario;
   readonly violation: Violation | undefined;
+  readonly skippedExpectation?: Violation | undefined;
   readonly hash?: number;
   readonly waived?: Waivers | undefined;
   /** The ensemble did not recover, because too many servers were damaged. */
@@ -42,29 +45,42 @@ export interface FinishedRun {
 }
 
 export function resultOf(run: FinishedRun, requireFaults: boolean): Result {
-  const { scenario, violation, hash, leftOut = [] } = run;
-  const failure = violation === undefined ? requireFaults && formatUnmet(run) : formatViolated(violation);
+  const { scenario, violation, skippedExpectation, hash, leftOut = [] } = run;
   const limits = limitsOf(run);
-  const pass = limits.length === 0 ? "Passed." : `Passed, but ${limits.join("; ")}.`;
   return {
-    status: failure === false ? "passed" : "failed",
-    verdict: failure === false ? pass : `Failed: ${failure}.`,
+    ...verdictOf(run, limits, requireFaults),
     partial: limits.length > 0,
     name: scenario.name,
     seed: scenario.seed,
     hash: hash?.toString(16),
     violation,
+    skippedExpectation,
     waivers: waiversOf(run),
     unmetFaults: unmetFaultsOf(run).map(({ index, outcome, entry }) => ({ index, outcome, fault: formatFault(entry) })),
     leftOut,
   };
 }
 
+function verdictOf(
+  run: FinishedRun,
+  limits: readonly string[],
+  requireFaults: boolean,
+): Pick<Result, "status" | "verdict"> {
+  const { violation, skippedExpectation } = run;
+  const skip = skippedExpectation && `real servers left a fault out, and ${formatViolated(skippedExpectation)}`;
+  const failure = violation === undefined ? requireFaults && (skip ?? formatUnmet(run)) : formatViolated(violation);
+  if (failure !== false) return { status: "failed", verdict: `Failed: ${failure}.` };
+  if (skip !== undefined) return { status: "skipped", verdict: `Skipped: ${skip}.` };
+  return { status: "passed", verdict: limits.length === 0 ? "Passed." : `Passed, but ${limits.join("; ")}.` };
+}
+
 /** The options that tell more about a run that passed only in part. */
 export function hintsOn({ status, unmetFaults = [], waivers = [] }: Result, { verbose }: ReplayOptions): string[] {
-  if (status !== "passed") return [];
+  if (status !== "passed" && status !== "skipped") return [];
   return [
-    ...(unmetFaults.length > 0 ? ["This run is no test of the whole scenario. With --require-faults it fails."] : []),
+    ...(status === "skipped" || unmetFaults.length > 0
+      ? ["This run is no test of the whole scenario. With --require-faults it fails."]
+      : []),
     ...(!verbose && waivers.some(relaxes) ? ["--verbose lists the relaxed checks, and --strict enforces them."] : []),
   ];
 }

@@ -54,8 +54,8 @@ export async function replaySuite(
   }
   const servers = options.apache ? "apache" : options.real ? "vivarium" : "simulated";
   const count = (status: Result["status"]): number => entries.filter((one) => one.status === status).length;
-  const [passed, failed] = [count("passed"), count("failed")];
-  const counts = { passed, failed, errors: sources.size - passed - failed };
+  const [passed, failed, skipped] = [count("passed"), count("failed"), count("skipped")];
+  const counts = { passed, failed, skipped, errors: sources.size - passed - failed - skipped };
   terminal.print(
     json ? JSON.stringify({ servers, ...counts, scenarios: entries }, undefined, 2) : formatTotal(entries, counts),
   );
@@ -82,11 +82,12 @@ async function entryOf(
 }
 
 /** The verdict, and then its reasons. */
-function linesOf({ verdict, violation, seed, unmetFaults = [], leftOut = [] }: Entry): string[] {
+function linesOf({ verdict, violation, skippedExpectation, seed, unmetFaults = [], leftOut = [] }: Entry): string[] {
   const unmet = unmetFaults
     .slice(0, LISTED_MAX)
     .map(({ index, outcome, fault }) => `seed ${seed}: faults.${index}, ${outcome}: ${fault}`);
-  const reasons = violation === undefined ? unmet : [`seed ${seed}: ${violation.what}`];
+  const found = violation ?? skippedExpectation;
+  const reasons = found === undefined ? unmet : [`seed ${seed}: ${found.what}`];
   return [verdict, ...reasons, ...leftOut.slice(0, LISTED_MAX)].flatMap((text) => text.split("\n"));
 }
 
@@ -101,20 +102,23 @@ function escaped(text: string): string {
 
 function formatTotal(
   entries: readonly Entry[],
-  { passed, failed, errors }: Record<"passed" | "failed" | "errors", number>,
+  { passed, failed, skipped, errors }: Record<"passed" | "failed" | "skipped" | "errors", number>,
 ): string {
+  const skips = skipped > 0 ? `, ${skipped} skipped` : "";
   if (failed + errors > 0) {
     const unfinished = errors > 0 ? `, ${errors} could not run` : "";
-    return `\nFailed: of ${plural(passed + failed + errors, "scenario")}, ${passed} passed, ${failed} failed${unfinished}.`;
+    return `\nFailed: of ${plural(passed + failed + skipped + errors, "scenario")}, ${passed} passed, ${failed} failed${skips}${unfinished}.`;
   }
-  const partial = entries.filter((one) => one.partial).length;
+  if (passed === 0) return `\nSkipped: ${plural(skipped, "scenario")}.`;
+  const partial = entries.filter((one) => one.status === "passed" && one.partial).length;
   const limits = partial > 0 ? `, ${partial} of them with relaxed checks or not as written` : "";
-  return `\nPassed: ${plural(passed, "scenario")}${limits}.`;
+  return `\nPassed: ${plural(passed, "scenario")}${limits}${skipped > 0 ? `; ${skipped} more skipped` : ""}.`;
 }
 
 function testCaseOf(entry: Entry): TestCase {
   const { source: name, seconds, status, violation, output: text } = entry;
   if (status === "passed") return { name, seconds };
+  if (status === "skipped") return { name, seconds, skipped: linesOf(entry).join("\n") };
   const isError = status !== "failed";
   const type = isError ? status : (violation?.invariant ?? "--require-faults");
   return { name, seconds, problem: { isError, type, message: linesOf(entry).join("\n"), text } };

@@ -36,9 +36,11 @@ export function formatPassed(end: string, waivers: Waivers, stalled: boolean, ve
 }
 
 /** For servers that report no protocol events. */
-export function formatClientsView(waivers: Waivers): string[] {
+export function formatClientsView(waivers: Waivers, metExpectations: boolean): string[] {
   return [
-    "The scenario's expectations were met, and the clients saw no violation.",
+    metExpectations
+      ? "The scenario's expectations were met, and the clients saw no violation."
+      : "The clients saw no violation.",
     "Not checked: the servers' own steps, and the reads, watch events and expiries that have no expectation.",
     ...formatWaivers(waivers),
   ];

@@ -63,6 +63,8 @@ const LISTED_MAX = 5;
 export interface Ending {
   readonly violation: Violation | undefined;
   readonly wrongStep?: Violation | undefined;
+  /** An expectation that was not met in a real run that left a fault out. */
+  readonly skippedExpectation?: Violation | undefined;
   /** The size of the run, printed when all invariants held. */
   readonly end: string;
   /** Faults that were never injected, or had nothing to act on. */
@@ -102,7 +104,8 @@ export function buildTimeline(
   for (const call of ending.keyCalls ?? []) keys.add(operations.ofCall(call));
   const servers = serversOf(scenario);
   const steps: ReadonlySet<Act> = new Set(scenario.clients.flatMap((client) => client.steps));
-  const expected = expectedCallsToList(log.history.calls, scenario.faults.length, violation);
+  const skipped = ending.skippedExpectation;
+  const expected = expectedCallsToList(log.history.calls, scenario.faults.length, violation ?? skipped);
   const builder = new TimelineBuilder(
     operations,
     {
@@ -121,8 +124,11 @@ export function buildTimeline(
     verdict:
       subjects === undefined
         ? [
-            ...(ending.isClientsView ? formatClientsView(budget) : formatPassed(end, budget, stalled, options.verbose)),
+            ...(ending.isClientsView
+              ? formatClientsView(budget, skipped === undefined)
+              : formatPassed(end, budget, stalled, options.verbose)),
             ...(ending.uncheckedSteps ?? []).map((part) => `Not checked against the specification: ${part}.`),
+            ...(skipped === undefined ? [] : [`Not met, in a run that left a fault out: ${skipped.what}.`]),
             ...formatProbes(scenario, conformance),
             ...formatMissed(missed),
             ...formatUnsent(steps, log),
@@ -234,7 +240,7 @@ function formatProbes(scenario: Scenario, ran: readonly ProbeStart[]): string[] 
   ];
 }
 
-/** A run under waivers may end before its clients do. */
+/** A run under waivers may pass without sending the steps that need no reply. */
 function formatUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] {
   const sent = new Set<Act>([...history.calls, ...(history.unsent ?? [])].map(({ request }) => request));
   const left = [...steps].filter(

@@ -118,6 +118,32 @@ for (const flag of ["--real", "--apache"]) {
   });
 }
 
+const EXPIRES = {
+  voters: 1,
+  calmAt: 2200,
+  clients: [{ sessionTimeout: 600, steps: [{ at: 2100, op: "create", path: "/a", expect: "SESSIONEXPIRED" }] }],
+  faults: [at(600, { kind: "pause", host: "client1", lasts: 1400 })],
+};
+
+for (const flag of ["--real", "--apache"]) {
+  fullTest(`replay ${flag} meets SESSIONEXPIRED only after an expiry`, async () => {
+    const results = await replayWritten([EXPIRES, { ...EXPIRES, faults: [] }], flag);
+    expect(
+      results.map(({ status }) => status),
+      results[0].output,
+    ).toEqual(["passed", "failed"]);
+  });
+}
+
+fullTest("replay --apache does not blame the servers if it leaves out a fact trigger", async () => {
+  const when = { host: "server1", fact: "logged", nth: 1 };
+  const faults = [{ when, fault: { kind: "crash", host: "server1", down: "forever" } }];
+  const [result] = await replayWritten([{ ...SMALL, faults, expect: [{ at: 100, leader: "none" }] }], "--apache");
+  expect(result.violation).toBeUndefined();
+  expect(result.skippedExpectation.what).toContain("expects no leader");
+  expect(result.output).not.toContain("expectations were met");
+});
+
 async function replayWritten(scenarios, flag) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-suite-"));
   onTestFinished(() => fs.rmSync(folder, { recursive: true }));
