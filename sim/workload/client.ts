@@ -25,7 +25,7 @@ import type { Dialect } from "./dialect.ts";
 import { splitWatches } from "./dialect.ts";
 import { connectRequestOf, explainAcceptance, modesOf, writeSetWatches } from "./handshake.ts";
 import { typeOf, writeBody } from "./encode.ts";
-import { EXPECTED_RESULT, expectsExpiry, hasExpectation, unmetExpectation } from "./expect.ts";
+import { EXPECTED_RESULT, expectsExpiry, hasExpectation, noteOnSession, unmetExpectation } from "./expect.ts";
 import { ExpiredSession } from "./expired-session.ts";
 import type { Call, Connection, KeepAlive, Rearmed } from "./history.ts";
 import { FATAL_XID } from "./misbehaviours.ts";
@@ -464,9 +464,11 @@ export class SimClient implements ScenarioClient {
 
   #checkExpected(call: Call): void {
     if (!hasExpectation(call.request)) return;
-    this.#options.history.checkedSteps.of(this.#options.name).add(call.request);
+    const { name, history } = this.#options;
+    history.checkedSteps.of(name).add(call.request);
     const unmet = unmetExpectation(call, this.#options.program);
-    if (unmet !== undefined) this.#report(EXPECTED_RESULT, unmet);
+    if (unmet !== undefined)
+      this.#report(EXPECTED_RESULT, finding`${unmet}${noteOnSession(call.request, name, history)}`);
   }
 
   #report(invariant: InvariantId, found: Finding | string): void {

@@ -3,7 +3,7 @@ import { Reader } from "../../core/jute/reader.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
 import { errorOf, pathsOf } from "./history.ts";
-import type { Call } from "./history.ts";
+import type { Call, ClientHistory } from "./history.ts";
 import type { Program } from "./program.ts";
 import type { Act, ExpectedReply, Request, Step } from "./steps.ts";
 import { formatAct, isRequest } from "./steps.ts";
@@ -40,6 +40,14 @@ export function unmetExpectation(call: StepResult, program: Program): Finding | 
   const step = call.request as Step;
   const wrong = wrongResult(call, step) ?? wrongTime(call, step);
   return wrong === undefined ? undefined : findingOf(call, `gets ${wrong}`, program);
+}
+
+/** Explains why a step that expects an expiry was sent, if an earlier session of its client has ended. */
+export function noteOnSession(request: Request, client: string, { calls, connections }: ClientHistory): string {
+  if (!expectsExpiry(request)) return "";
+  const sent = calls.findLast((call) => call.client === client && call.request === request);
+  const first = connections.find((one) => one.client === client);
+  return sent === undefined || sent.session === first?.session ? "" : "; the client had already moved to a new session";
 }
 
 /** For a request that never ends. Undefined if its step needs no reply. */

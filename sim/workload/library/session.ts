@@ -22,6 +22,7 @@ import {
   expectsExpiry,
   expiredResult,
   hasExpectation,
+  noteOnSession,
   NO_REPLY,
   unmetExpectation,
 } from "../expect.ts";
@@ -421,7 +422,8 @@ export class LibrarySession {
     history.checkedSteps.of(client).add(request);
     let unmet = unmetExpectation(result, program);
     if (unmet !== undefined && isExpired) unmet = unmetExpectation(expiredResult(request, history.now), program);
-    if (unmet !== undefined) this.#caller.report(EXPECTED_RESULT, unmet);
+    if (unmet !== undefined)
+      this.#caller.report(EXPECTED_RESULT, finding`${unmet}${noteOnSession(request, client, history)}`);
   }
 
   #reportCall(request: Request, what: string): void {

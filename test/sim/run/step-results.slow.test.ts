@@ -65,13 +65,15 @@ describe.each([{}, { readOnly: true }, { library: true }, { library: true, retry
     });
 
     test.each([
-      ["without a fault", [], []],
-      ["after a short pause", [], [pause(300)]],
-      ["after a step in the new session", [{ ...ABSENT, at: 2590 }], [pause(2000)]],
-      ["after closeSession", [{ at: 400, op: "closeSession" }], []],
-      ["after a restart", [], [pause(1500), at(2300, { kind: "crash", host: "client1", down: 10 })]],
-    ])("fails %s", (_, before, faults) => {
-      expect(run([...before, WORK], faults)).toContain("gets OK, but the step expects SESSIONEXPIRED");
+      ["without a fault", false, [], []],
+      ["after a short pause", false, [], [pause(300)]],
+      ["after a step in the new session", true, [{ ...ABSENT, at: 2590 }], [pause(2000)]],
+      ["after closeSession", true, [{ at: 400, op: "closeSession" }], []],
+      ["after a restart", true, [], [pause(1500), at(2300, { kind: "crash", host: "client1", down: 10 })]],
+    ])("fails %s", (_, isNew, before, faults) => {
+      const verdict = run([...before, WORK], faults);
+      expect(verdict).toContain("gets OK, but the step expects SESSIONEXPIRED");
+      expect(verdict.includes("new session")).toBe(isNew);
     });
   },
 );
