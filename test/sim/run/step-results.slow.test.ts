@@ -77,3 +77,21 @@ describe.each([{}, { readOnly: true }, { library: true }, { library: true, retry
     });
   },
 );
+
+test("a read counts as answered if the library sends it without its watch", () => {
+  const read = { at: 400, op: "exists", path: "/", watch: true };
+  const run = (result) =>
+    verdictOf({
+      clients: [
+        {
+          library: true,
+          steps: [
+            { at: 300, op: "addWatch", path: "/" },
+            { ...read, expect: result },
+          ],
+        },
+      ],
+    });
+  expect(run("OK")).toBe("passes");
+  expect(run("NONODE")).toContain("(steps.1,");
+});
