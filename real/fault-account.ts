@@ -1,22 +1,32 @@
 /**
- * What became of a scenario's faults on real servers. Traffic is not measured here, so a fault counts as effective if
+ * What became of a run's faults on real servers. Traffic is not measured here, so a fault counts as effective if
  * it had something to act on.
  */
 import type { Millis } from "../core/actor.ts";
-import { WRITTEN_INDEX } from "../sim/base/repeat.ts";
 import type { AnyWorld } from "../sim/faults/fault-kind.ts";
 import { writtenLengthOf } from "../sim/faults/fault-log.ts";
 import { separatedPairs } from "../sim/faults/kinds/partition.ts";
 import type { Fault } from "../sim/faults/table.ts";
 import type { FaultAccount } from "../sim/run/account.ts";
-import type { Scenario } from "../sim/scenario/scenario.ts";
 import { whyIdle } from "../sim/timeline/ineffective.ts";
+import type { ControlFault } from "./control/records.ts";
+import { hostsIn } from "./control/records.ts";
 import type { FaultProxy } from "./proxy/fault-proxy.ts";
 
 export interface RealStrike {
-  /** In the scenario's own time, before it was stretched. */
   readonly at: Millis;
-  readonly hadTarget: boolean;
+  /** One record for each host that its roles stood for. */
+  readonly resolved: readonly ControlFault[];
+  readonly hadEffect: boolean;
+}
+
+export interface FaultFacts {
+  /** `due`: the time at which a fault counts as struck, so that a timer that fires late does not count against it. */
+  readonly faults: readonly { readonly fault: ControlFault; readonly index?: number; readonly due?: Millis }[];
+  /** By position in `faults`. */
+  readonly strikes: ReadonlyMap<number, RealStrike>;
+  /** When all faults were ended. */
+  readonly calmAt: Millis;
 }
 
 /** Call it just before the injection of a fault that names no role. */
@@ -37,21 +47,21 @@ export function hasTarget(world: AnyWorld, proxy: FaultProxy, fault: Fault): boo
   }
 }
 
-/** `strikes`: by the index of the fault. */
-export function faultAccountsOf(
-  { faults, calmAt }: Scenario,
-  strikes: ReadonlyMap<number, RealStrike>,
-): FaultAccount[] {
+export function lengthOf(fault: ControlFault): Millis {
+  return fault.kind === "expire" ? 0 : writtenLengthOf(fault);
+}
+
+export function faultAccountsOf({ faults, strikes, calmAt }: FaultFacts): FaultAccount[] {
   const heals = faults.flatMap(({ fault }, i) => (fault.kind === "heal" ? (strikes.get(i)?.at ?? []) : []));
-  return faults.map((entry, i) => {
-    const [index, strike] = [WRITTEN_INDEX.get(entry) ?? i, strikes.get(i)];
+  return faults.map(({ fault, due, ...entry }, i) => {
+    const [index, strike] = [entry.index ?? i, strikes.get(i)];
     if (strike === undefined) return { index, outcome: "never struck", struckAt: undefined, lasted: 0, affected: [] };
-    // A timer that fires late does not count against the scenario.
-    const struckAt = "at" in entry.when ? entry.when.at : strike.at;
-    const length = writtenLengthOf(entry.fault);
-    const isHealed = !("down" in entry.fault) && heals.some((at) => at >= strike.at);
-    const isCutShort = length < Infinity && struckAt + length > calmAt && !isHealed;
-    const outcome = !strike.hadTarget ? "no effect" : isCutShort ? "cut short" : "as written";
-    return { index, outcome, struckAt, lasted: Math.min(length, calmAt - struckAt), affected: [] };
+    const [struckAt, length] = [due ?? strike.at, lengthOf(fault)];
+    const healedAt = "down" in fault ? Infinity : Math.min(...heals.filter((at) => at >= strike.at));
+    const isCutShort = length > 0 && length < Infinity && struckAt + length > calmAt && healedAt === Infinity;
+    const outcome = !strike.hadEffect ? "no effect" : isCutShort ? "cut short" : "as written";
+    const lasted = Math.max(0, Math.min(length, Math.min(calmAt, healedAt) - struckAt));
+    const affected = strike.hadEffect ? [...new Set(strike.resolved.flatMap(hostsIn))] : [];
+    return { index, outcome, struckAt, lasted, affected };
   });
 }

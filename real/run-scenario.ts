@@ -8,7 +8,7 @@ import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Address, Millis } from "../core/actor.ts";
 import { Prng } from "../core/base/prng.ts";
-import { expiryLimitOf, recoveryLimitOf, silenceLimitOf } from "../sim/scenario/bounds.ts";
+import { expiryLimitOf, recoveryLimitOf, sessionTimeoutsOf, silenceLimitOf } from "../sim/scenario/bounds.ts";
 import type { Micros } from "../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../sim/base/time.ts";
 import { Marks } from "../sim/run/marks.ts";
@@ -48,6 +48,9 @@ import { checkOpenSteps } from "../sim/run/unanswered-steps.ts";
 import { EXPECTED_RESULT } from "../sim/workload/expect.ts";
 import { LeaderLog } from "../sim/run/leader-log.ts";
 import { apacheServersOf, isLeftOutOnApache } from "./apache-scenario.ts";
+import type { RealAccount } from "./account.ts";
+import { SessionLog } from "./observe/session-log.ts";
+import { accountOfScenario } from "./scenario-account.ts";
 import type { RealStrike } from "./fault-account.ts";
 import { hasTarget } from "./fault-account.ts";
 
@@ -79,8 +82,8 @@ export interface RealReport {
   readonly premises: ReadonlyMap<string, number>;
   /** Branches of the protocol that were seen, and how often. */
   readonly marks: Report["marks"];
-  /** The scenario's faults that were injected, by their index. */
-  readonly struck: ReadonlyMap<number, RealStrike>;
+  /** Until the scenario's end, without the final checks. */
+  readonly account: RealAccount;
   readonly history: Pick<ClientHistory, "calls" | "connections">;
   /** The worst timer delay. A large one can cause spurious timeouts between servers. */
   readonly lateness: Millis;
@@ -141,6 +144,7 @@ class RealRun {
     (isSkipped ? this.#skipped : this.#verdict).report(invariant, found, when);
   };
   readonly #struck = new Map<number, RealStrike>();
+  #sessions: SessionLog | undefined;
   #lateness: Millis = 0;
 
   constructor(scenario: Scenario, options: RealOptions, directory: string) {
@@ -160,8 +164,8 @@ class RealRun {
     this.#ensemble = ensemble;
     const now = (): Micros => (ensemble.serves ? this.#elapsed : 0);
     ensemble.world.onStrike = (index, resolved) => {
-      const hadTarget = resolved.some((fault) => hasTarget(ensemble.world, ensemble.network, fault));
-      this.#struck.set(index, { at: now() / MICROS_PER_MILLI / (options.slower ?? 1), hadTarget });
+      const hadEffect = resolved.some((fault) => hasTarget(ensemble.world, ensemble.network, fault));
+      this.#struck.set(index, { at: now() / MICROS_PER_MILLI, resolved, hadEffect });
     };
     options.attach?.({
       get now() {
@@ -185,14 +189,22 @@ class RealRun {
       this.#world.begin();
       await this.#until(this.#scenario.calmAt, () => false);
       await this.#healAndRecover();
+      const account = accountOfScenario(
+        this.#scenario,
+        this.#ensemble,
+        this.#struck,
+        this.#sessions!,
+        this.#options.slower ?? 1,
+      );
       if (this.#options.apache !== true) await this.#endSession();
       const tip = await this.#readAll(locals);
       this.#events.ordered.close();
       await this.#world.end(false);
       this.#logs.keep(this.#world.servers);
-      return this.#buildReport(tip);
+      return this.#buildReport(tip, account);
     } finally {
       clearInterval(keeping);
+      this.#sessions?.stop();
     }
   }
 
@@ -212,6 +224,7 @@ class RealRun {
     }
     // Steps, faults and expectations count from the same instant.
     this.#ensemble.began = monotonicMicros();
+    this.#sessions = new SessionLog(this.#ensemble.network, () => this.#now, sessionTimeoutsOf(this.#scenario)[1]);
     for (const client of this.#world.clients) client.start();
   }
 
@@ -301,7 +314,7 @@ class RealRun {
     return tip;
   }
 
-  #buildReport(tip: number): RealReport {
+  #buildReport(tip: number, account: RealAccount): RealReport {
     const lasted = (this.#elapsed / 1_000_000).toFixed(1);
     const { ordered, committed, factCount } = this.#events;
     this.#logs.read(this.#report);
@@ -344,7 +357,7 @@ class RealRun {
       log: eventLog,
       premises: checked.premises,
       marks: marks.seen,
-      struck: this.#struck,
+      account,
       history,
       lateness: this.#lateness,
       directory: this.#options.keep === true ? this.#directory : undefined,

@@ -107,8 +107,8 @@ Faults from the control API add at most ten times --timeout.
 To save time, shrinking and the repeats use a shorter limit. chaos saves a
 smaller schedule only after that schedule has hung for the full timeout.
 
-Exit code: 0 all runs passed, 1 a run failed, 2 bad input or no connection,
-130 after SIGINT, 143 after SIGTERM.
+Exit code: 0 all runs passed, 1 a run failed, 2 bad input, no connection or a
+machine that is too busy, 130 after SIGINT, 143 after SIGTERM.
 
 Example:  vivarium chaos --clients 2 -- python3 -m pytest test_lock.py`,
     )

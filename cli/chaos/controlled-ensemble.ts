@@ -44,6 +44,7 @@ export async function runControlled(options: EnsembleOptions, print: Print): Pro
   );
   // No timeline is printed, so stop collecting the servers' events.
   ensemble.events.ordered.close();
+  ensemble.events.outline.close();
   const injector = new Injector(ensemble);
   injector.onStruck = ({ fault }) => print(`fault: ${describeFault(fault)}`);
   const sections = new Sections(injector);

@@ -3,7 +3,8 @@
  * the runs, the summary and the failure, and keeps the reports up to date. The baseline is a first run without faults.
  * A fault has "struck" if it was injected.
  */
-import { appendFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync } from "node:fs";
+import path from "node:path";
 import type { Ran, Summary } from "../../real/chaos/campaign.ts";
 import { Campaign } from "../../real/chaos/campaign.ts";
 import { SavedFailure } from "../../real/chaos/failure.ts";
@@ -11,6 +12,9 @@ import { EAGER_CONTAINER_CHECK } from "../../real/chaos/faults.ts";
 import type { Search } from "../../real/chaos/placement.ts";
 import type { ReportedFailure } from "../../real/chaos/report.ts";
 import { describeFailure } from "../../real/chaos/report.ts";
+import type { Outcome } from "../../real/chaos/run.ts";
+import type { RenderPage } from "../../real/chaos/saved-run.ts";
+import { saveRun } from "../../real/chaos/saved-run.ts";
 import type { Schedule, Settings } from "../../real/chaos/schedule.ts";
 import { NOT_DETERMINISTIC, tailOf } from "../../real/chaos/trace.ts";
 import type { Workload } from "../../real/chaos/workload.ts";
@@ -28,6 +32,8 @@ export interface Choices extends Search {
   readonly out: string;
   readonly verbose?: true;
 }
+
+const pageOf: RenderPage = (page) => renderPage({ recording: recordRun(page) });
 
 export class Invocation {
   readonly #workload: Workload;
@@ -57,13 +63,14 @@ export class Invocation {
     this.#report();
     let error: string | undefined;
     try {
-      for await (const ran of this.#campaign.runs(signal)) {
+      for await (const ran of this.#campaign.runs(signal, (...stalled) => this.#onStall(...stalled))) {
         this.#printRun(ran);
         this.#report();
       }
       const { failed, summary } = this.#campaign;
       if (!failed?.isBaseline) printSummary(summary, failed !== undefined);
       warn(summary.warnings);
+      for (const note of summary.notes) console.log(`Note: ${note}`);
       if (failed !== undefined) await this.#explain(failed, signal);
       this.#finished = true;
       return failed === undefined ? 0 : 1;
@@ -75,34 +82,46 @@ export class Invocation {
     }
   }
 
-  #printRun({ name, outcome, isBaseline, struck, missed }: Ran): void {
-    const { failure, lasted, schedule, outputs, recording } = outcome;
+  #printRun({ name, outcome, isBaseline, struck }: Ran): void {
+    const { failure, lasted, schedule, outputs, recording, account } = outcome;
     const rest = isBaseline ? `recorded: ${plural(recording.steps.length, "step")}` : `struck: ${formatCounts(struck)}`;
     console.log(`${name} ${failure ? "FAILED" : "passed"} in ${(lasted / 1000).toFixed(1)} s; ${rest}`);
     const { verbose } = this.#choices;
-    for (const one of verbose ? schedule.faults : "faults" in this.#given ? missed : []) {
-      const wasStruck = outcome.struck.some(({ fault }) => fault === one.fault);
-      const result = !missed.includes(one) ? "struck" : wasStruck ? "no effect" : "never struck";
-      console.log(`  ${result}: ${describePlanned(one)}`);
+    for (const [i, one] of schedule.faults.entries()) {
+      const result = account.faults[i]!.outcome;
+      const isMissed = result === "never struck" || result === "no effect";
+      if (verbose || (isMissed && "faults" in this.#given))
+        console.log(`  ${isMissed ? result : "struck"}: ${describePlanned(one)}`);
     }
     if (verbose) for (const [client, output] of outputs) console.log([`  ${client}:`, ...tailOf(output)].join("\n"));
   }
 
+  #onStall(name: string, outcome: Outcome, stall: string, isFirst: boolean): string | undefined {
+    console.log(`${name} does not count: ${stall}, with no fault to explain it. Then ${outcome.failure!.what}.`);
+    if (!isFirst) return undefined;
+    mkdirSync(this.#choices.out, { recursive: true });
+    const directory = mkdtempSync(path.join(this.#choices.out, `stalled-seed-${outcome.schedule.seed}-`));
+    saveRun(directory, outcome, pageOf);
+    console.log(`  This attempt is saved in ${directory}`);
+    return directory;
+  }
+
   async #explain({ outcome, isBaseline }: Ran, signal: AbortSignal): Promise<void> {
     const { out, shrinkSeconds, repeat } = this.#choices;
-    const { invariant, what, details, faults } = describeFailure(outcome);
-    console.log([`\n${invariant}: ${what}`, ...details].join("\n"));
-    if (isBaseline) console.log("\nThe command is broken by itself: it fails without any fault, so none was tried.");
-    const mayBeService = outcome.failure!.signature === "command did not finish" && outcome.struck.length === 0;
-    if (mayBeService) console.log("If it is a service that runs until it is stopped, add --duration 10.");
+    console.log(`\n${outcome.failure!.invariant}: ${outcome.failure!.what}`);
     const saved = new SavedFailure(outcome, {
       workload: this.#workload,
       out,
       pace: this.#campaign.pace,
       signal,
-      renderPage: (page) => renderPage({ recording: recordRun(page) }),
+      renderPage: pageOf,
       print: console.log,
     });
+    const { details, faults } = describeFailure(outcome, saved.firstDirectory);
+    for (const line of details) console.log(line);
+    if (isBaseline) console.log("\nThe command is broken by itself: it fails without any fault, so none was tried.");
+    const mayBeService = outcome.failure!.signature === "command did not finish" && outcome.struck.length === 0;
+    if (mayBeService) console.log("If it is a service that runs until it is stopped, add --duration 10.");
     this.#saved = saved;
     this.#finished = true;
     this.#report();
@@ -111,6 +130,13 @@ export class Invocation {
       console.log(`Shrinking ${plural(faults.length, "fault")} for about ${shrinkSeconds} s`);
       await saved.shrink(shrinkSeconds);
       this.#report();
+    }
+    if (saved.outcome.failure !== outcome.failure) {
+      const shrunk = describeFailure(saved.outcome, saved.directory);
+      console.log([`\nAfter shrinking, ${shrunk.invariant}: ${shrunk.what}`, ...shrunk.details].join("\n"));
+      console.log(
+        `Compare this with the output above: it may be another bug. The first failure is in ${saved.firstDirectory}\n`,
+      );
     }
     this.#printSaved(saved, isBaseline);
     if (repeat === 0 || isBaseline || mayBeService) return;
@@ -149,9 +175,9 @@ export class Invocation {
     const { faults: _faults, ...settings } = { faults: [], ...this.#given };
     const saved = this.#saved;
     const failure: ReportedFailure | undefined = saved && {
-      ...describeFailure(saved.outcome),
+      ...describeFailure(saved.outcome, saved.directory),
+      first: describeFailure(saved.first, saved.firstDirectory),
       withoutFaults: this.#campaign.failed!.isBaseline,
-      directory: saved.directory,
       replay: this.#replay(saved),
       ...(this.#reproduced && { reproduced: this.#reproduced }),
     };

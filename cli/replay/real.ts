@@ -15,7 +15,7 @@ import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import { writePage } from "../options/page.ts";
 import { differencesOnApache, requireApache, slowerForApache } from "../../real/apache-scenario.ts";
-import { faultAccountsOf } from "../../real/fault-account.ts";
+import { describeIncident, stallsOf } from "../../real/account.ts";
 import { departuresOf, formatDepartures } from "../../sim/run/account-notes.ts";
 import type { ReplayOptions } from "./options.ts";
 import type { Result } from "./result.ts";
@@ -67,7 +67,7 @@ export async function replayForReal(
     });
     await show(report.timeline);
     for (const line of remarksOn(replay, report)) print(line);
-    const departures = departuresOf(scenario, { faults: faultAccountsOf(scenario, report.struck), steps: [] });
+    const departures = departuresOf(scenario, { faults: report.account.faults, steps: [] });
     const result = resultOf({ ...report, scenario, departures, leftOut }, requireFaults);
     if (report.violation === undefined)
       for (const line of [...formatDepartures(scenario, departures), ...hintsOn(result, options)]) print(line);
@@ -89,14 +89,19 @@ function skippedSteps({ clients }: Scenario): string[] {
 }
 
 function remarksOn({ scenario, entry, options }: RealReplay, report: RealReport): string[] {
-  const { violation, struck, history, lateness, directory } = report;
+  const { violation, account, history, lateness, directory } = report;
   const remarks: string[] = [];
   if (entry !== undefined && violation === undefined) {
-    const missed = scenario.faults.filter((fault, i) => whyNotReal(fault) === undefined && !struck.has(i));
+    const missed = scenario.faults.filter(
+      (fault, i) => whyNotReal(fault) === undefined && account.faults[i]!.outcome === "never struck",
+    );
     // Apache's servers do not report the branches of the protocol that they take.
     const other = (options.apache ? undefined : missingOf(entry, report, missed)) ?? missingResultOf(entry, history);
     if (other !== undefined) remarks.push(`The run did not go as the scenario intends: ${other}.`);
   }
+  const [stall] = stallsOf(account).filter(({ kind }) => kind === "election" || kind === "expiry");
+  if (stall !== undefined)
+    remarks.push(`No fault explains that ${describeIncident(stall)}. If this machine is busy, raise --slower.`);
   if (lateness > LATENESS_MAX) {
     remarks.push(`This machine was busy: things happened up to ${lateness} ms late. --slower gives them more time.`);
   }

@@ -4,8 +4,11 @@
  */
 import type { Coverage } from "../../sim/search/coverage.ts";
 import { grouped } from "../../sim/base/text.ts";
+import type { RealAccount } from "../account.ts";
 import type { Struck } from "../control/injector.ts";
 import type { Planned } from "../control/records.ts";
+import { describeFault } from "../control/records.ts";
+import { withoutStall } from "./attempts.ts";
 import { categoryOf } from "./faults.ts";
 import type { HangLimits } from "./phases.ts";
 import type { Search } from "./placement.ts";
@@ -16,6 +19,7 @@ import { runOnce } from "./run.ts";
 import type { Schedule, Settings } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
 import { STEPS_MAX } from "./steps.ts";
+import { Untested } from "./untested.ts";
 import type { Workload } from "./workload.ts";
 
 export interface Ran {
@@ -25,8 +29,6 @@ export interface Ran {
   readonly isBaseline: boolean;
   /** How many faults of each category took effect. */
   readonly struck: Readonly<Record<string, number>>;
-  /** The scheduled faults that were never injected, or had no effect. */
-  readonly missed: readonly Planned[];
 }
 
 export interface Summary {
@@ -39,7 +41,18 @@ export interface Summary {
   /** The baseline's writes, and how many of them lost their reply in some run. */
   readonly writes: { readonly recorded: number; readonly tried: number };
   readonly warnings: readonly string[];
+  readonly notes: readonly string[];
+  /** Of the latest runs, with each fault's description. */
+  readonly accounts: readonly (RealAccount & { readonly run: string })[];
 }
+
+/** Told of an attempt that has failed after a stall. For the first attempt of a run, it returns where it has saved that. */
+type OnStall = (name: string, outcome: Outcome, stall: string, isFirst: boolean) => string | undefined;
+
+/** The report is rewritten after each run, so it has only so many runs, and so many incidents and sections of each. */
+const REPORTED_MAX = 100;
+
+const BASELINE = "the run without faults";
 
 export class Campaign {
   failed: Ran | undefined;
@@ -50,6 +63,8 @@ export class Campaign {
   readonly #search: Search;
   readonly #struck: Record<string, number> = {};
   readonly #warnings = new Set<string>();
+  readonly #accounts: Summary["accounts"][number][] = [];
+  readonly #untested: Untested;
   #placer: Placer | undefined;
   #passed = 0;
   #missed = 0;
@@ -62,30 +77,45 @@ export class Campaign {
     this.#workload = workload;
     this.#given = given;
     this.#search = search;
+    this.#untested = new Untested(given);
   }
 
-  async *runs(signal: AbortSignal): AsyncGenerator<Ran> {
+  async *runs(signal: AbortSignal, onStall: OnStall): AsyncGenerator<Ran> {
+    const attempt = (name: string, schedule: Schedule, runSeed?: string): Promise<Outcome> =>
+      withoutStall(
+        () => runOnce(this.#workload, schedule, signal, undefined, runSeed),
+        (outcome, stall, isFirst) => {
+          this.#keepAccount(`${name}, stalled`, outcome);
+          const saved = onStall(name, outcome, stall, isFirst);
+          if (isFirst)
+            this.#warnings.add(
+              `${name} was repeated, because it failed after a stall (${stall}). The first attempt is in ${saved}. On a busy machine, raise --session-timeout.`,
+            );
+        },
+      );
     const given = this.#given;
     const stored = "faults" in given ? given : undefined;
     // Apache checks containers about once in a session timeout too.
     const plain: Schedule = { containerCheck: given.sessionTimeout, ...given, faults: [] };
     if (stored === undefined && this.#search.faults.length > 0) {
       // A command may name its files after VIVARIUM_RUN_SEED, so this run gets the value after the last run's.
-      const baseline = await runOnce(this.#workload, plain, signal, undefined, String(given.seed + this.#search.runs));
+      const baseline = await attempt(BASELINE, plain, String(given.seed + this.#search.runs));
       if (baseline.recording.steps.length >= STEPS_MAX)
         this.#warnings.add(`faults fall only on the first ${grouped(STEPS_MAX)} replies of a run.`);
-      const ran = this.#count("the run without faults", baseline, true);
+      const ran = this.#count(BASELINE, baseline, true);
       if (baseline.failure === undefined) this.#placer = new Placer(baseline, this.#commands, this.#search);
       yield ran;
     }
     while (this.#passed < this.#search.runs && this.failed === undefined) {
       const seed = given.seed + this.#passed;
-      const outcome = await runOnce(this.#workload, stored ?? this.#placer?.next(seed) ?? { ...plain, seed }, signal);
-      yield this.#count(stored ? `run ${this.#passed + 1}` : `seed ${seed}`, outcome, false);
+      const name = stored ? `run ${this.#passed + 1}` : `seed ${seed}`;
+      const outcome = await attempt(name, stored ?? this.#placer?.next(seed) ?? { ...plain, seed });
+      yield this.#count(name, outcome, false);
     }
   }
 
   get summary(): Summary {
+    const isPass = this.failed === undefined && this.#passed > 0;
     return {
       passed: this.#passed,
       struck: this.#struck,
@@ -93,7 +123,9 @@ export class Campaign {
       entries: this.#entries,
       faultPoints: this.#placer?.coverage ?? {},
       writes: this.#placer?.writes ?? { recorded: 0, tried: 0 },
-      warnings: [...this.#warnings, ...(this.failed === undefined && this.#passed > 0 ? this.#weakPassWarnings() : [])],
+      warnings: [...this.#warnings, ...(isPass ? this.#weakPassWarnings() : [])],
+      notes: isPass ? [...this.#untested.notes()] : [],
+      accounts: this.#accounts,
     };
   }
 
@@ -102,34 +134,39 @@ export class Campaign {
   }
 
   #count(name: string, outcome: Outcome, isBaseline: boolean): Ran {
-    const categoryOfInjected = (one: Struck): string | null => {
+    const categoryOfInjected = (one: Planned | Struck): string | null => {
       const placed = this.#placer?.categoryOf(one.fault);
       return placed === undefined ? categoryOf(one) : placed;
     };
-    const effective = outcome.struck.filter(
-      (one) =>
-        !outcome.withoutEffect.has(one) &&
-        (categoryOfInjected(one) !== "container-removal" || outcome.removedContainer),
-    );
+    const effective = outcome.account.faults
+      .filter((one) => one.outcome === "as written" || one.outcome === "cut short")
+      .sort((a, b) => a.struckAt! - b.struckAt!)
+      .map(({ index }) => outcome.faults[index]!);
     const struck: Record<string, number> = {};
     for (const category of effective.map(categoryOfInjected)) {
       if (category === null || category === "heal") continue;
       for (const tally of [struck, this.#struck]) tally[category] = (tally[category] ?? 0) + 1;
     }
-    const faults = effective.map(({ fault }) => fault);
-    const missed = outcome.schedule.faults.filter(({ fault }) => !faults.includes(fault));
+    this.#keepAccount(name, outcome);
+    this.#untested.add(outcome);
     this.#placer?.learn(outcome, effective);
-    this.#missed += missed.length;
+    this.#missed += outcome.schedule.faults.filter((one) => !effective.includes(one)).length;
     this.#entries += isBaseline ? 0 : outcome.entries;
     this.#together ||= outcome.together;
     this.#sharedNodes ||= shareNodes(outcome.recording, numbered("client", this.#given.clients));
     for (const warning of outcome.warnings) this.#warnings.add(warning);
-    const ran = { name, outcome, isBaseline, struck, missed };
+    const ran = { name, outcome, isBaseline, struck };
     if (outcome.failure !== undefined) return (this.failed = ran);
     this.#passed += Number(!isBaseline);
     const { total = 0, silence = 0 } = this.pace ?? {};
     this.pace = { total: Math.max(total, outcome.pace.total), silence: Math.max(silence, outcome.pace.silence) };
     return ran;
+  }
+
+  #keepAccount(run: string, { account, faults: all }: Outcome): void {
+    const faults = account.faults.map((one) => ({ fault: describeFault(all[one.index]!.fault), ...one }));
+    const [incidents, sections] = [account.incidents.slice(0, REPORTED_MAX), account.sections.slice(0, REPORTED_MAX)];
+    if (this.#accounts.push({ run, faults, incidents, sections }) > REPORTED_MAX) this.#accounts.shift();
   }
 
   *#weakPassWarnings(): Iterable<string> {
@@ -138,6 +175,7 @@ export class Campaign {
     const { beyond = 0, within = 0 } = this.#placer?.points ?? {};
     if (beyond > 0)
       yield `${grouped(beyond)} of ${grouped(beyond + within)} points lay beyond --span and got no fault.`;
+    yield* this.#untested.warnings();
     if (this.#given.clients === 1) return;
     if (!this.#together) yield "the copies never contended: no two were connected at the same time.";
     else if (!this.#sharedNodes) yield "the copies never contended: no two used the same node.";

@@ -106,8 +106,8 @@ function stateOf(injector: Injector, sections: Sections): object {
     clients: [...injector.clients].map(([name, hosts]) => ({ name, hosts })),
     sessions: injector.sessions.open.map((session) => ({ ...session, id: idOf(session) })),
     armed: injector.armed,
-    struck: injector.struck,
-    inside: sections.inside,
+    struck: injector.struck.map(({ at, when, fault }) => ({ at, when, fault })),
+    inside: sections.inside.map(({ client, section, limit, since }) => ({ client, section, limit, since })),
     violation: sections.violation?.what ?? null,
   };
 }

@@ -3,10 +3,14 @@ import path from "node:path";
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnHeader } from "../../core/protocol/txns.ts";
+import type { Facts } from "../account.ts";
+import { hitsEnsemble } from "../account.ts";
 import type { CommandHost } from "../control/command-host.ts";
 import type { Injector, Struck } from "../control/injector.ts";
-import { HOLDER, hostsIn } from "../control/records.ts";
+import { hostsIn } from "../control/records.ts";
 import { Logs } from "../observe/txn-logs.ts";
+import { EAGER_CONTAINER_CHECK, isContainerRemoval } from "./faults.ts";
+import type { Settings } from "./schedule.ts";
 import { waitFor } from "./wait.ts";
 import type { ControlFault } from "../control/records.ts";
 import { traitsOf } from "../../sim/faults/table.ts";
@@ -32,9 +36,11 @@ export class Effects {
 
   struck(struck: Struck): void {
     const { fault } = struck;
-    const names = hostsIn(fault).map((name) => (name === HOLDER ? this.#injector.holder! : name));
+    const names = struck.resolved.flatMap(hostsIn);
     const clients = names.filter((name) => this.#injector.clients.has(name));
-    if (clients.length > 0 && clients.every((name) => this.#hosts.get(name)?.finished)) this.withoutEffect.add(struck);
+    const splitsServers = struck.resolved.some((one) => hitsEnsemble(one, this.#injector.ensemble.names));
+    if (clients.length > 0 && !splitsServers && clients.every((name) => this.#hosts.get(name)?.finished))
+      this.withoutEffect.add(struck);
     const [client] = clients;
     if (fault.kind !== "pause" || client === undefined) return;
     this.#pauses.delete(client);
@@ -71,8 +77,17 @@ export class Effects {
       );
   }
 
-  /** Whether a server deleted a container. Reads the stopped servers' logs, with `directory` as scratch space. */
-  removedContainer(directory: string): boolean {
+  /** A `container-removal` has had no effect unless a server deleted a container. Call it after the servers' end. */
+  withContainers(facts: Facts, { containerCheck }: Settings, directory: string): Facts {
+    if (containerCheck !== EAGER_CONTAINER_CHECK || this.#removedContainer(directory)) return facts;
+    const strikes = new Map(facts.strikes);
+    for (const [i, one] of strikes)
+      if (one.resolved.some(isContainerRemoval)) strikes.set(i, { ...one, hadEffect: false });
+    return { ...facts, strikes };
+  }
+
+  /** Reads the servers' logs, with `directory` as scratch space. */
+  #removedContainer(directory: string): boolean {
     const logs = new Logs(path.join(directory, "containers"));
     logs.keep(this.#injector.ensemble.world.servers);
     logs.read(() => {});

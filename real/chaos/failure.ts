@@ -1,14 +1,16 @@
 /** A failed run on disk: saves it, shrinks its schedule, and measures how often the result reproduces. */
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { withoutStall } from "./attempts.ts";
 import type { HangLimits } from "./phases.ts";
 import { Refusal } from "./refusal.ts";
 import type { Outcome } from "./run.ts";
 import { runOnce } from "./run.ts";
+import type { RenderPage } from "./saved-run.ts";
+import { saveRun } from "./saved-run.ts";
 import type { Schedule } from "./schedule.ts";
 import { formatSchedule } from "./schedule.ts";
 import { shrink } from "./shrink.ts";
-import type { Rendered } from "./trace.ts";
 import type { Workload } from "./workload.ts";
 
 export interface FailureOptions {
@@ -18,15 +20,17 @@ export interface FailureOptions {
   /** The longest duration and silence among the runs that passed. */
   readonly pace: HangLimits | undefined;
   readonly signal: AbortSignal;
-  readonly renderPage: (page: Rendered["page"]) => string;
+  readonly renderPage: RenderPage;
   readonly print: (line: string) => void;
 }
 
 export class SavedFailure {
   readonly directory: string;
+  /** Shrinking can move to another bug with the same exit code, so the run that failed first is kept too. */
+  readonly first: Outcome;
+  readonly firstDirectory: string;
   outcome: Outcome;
   readonly #options: FailureOptions;
-  readonly #original: Schedule;
   /** Set for a hang: shorter limits, so that a trial need not wait for the timeout. */
   #hangLimits: HangLimits | undefined;
 
@@ -36,7 +40,8 @@ export class SavedFailure {
     mkdirSync(options.out, { recursive: true });
     this.directory = mkdtempSync(path.join(options.out, `seed-${failed.schedule.seed}-`));
     if (failed.failure!.invariant === "command hangs") this.#hangLimits = hangLimitsFor(failed, options.pace);
-    this.#original = failed.schedule;
+    this.first = failed;
+    this.firstDirectory = this.file("first");
     this.#save(failed);
   }
 
@@ -79,7 +84,7 @@ export class SavedFailure {
   async #reproduce(schedule: Schedule, hangLimits: HangLimits | undefined): Promise<Outcome | undefined> {
     const { workload, signal, print } = this.#options;
     try {
-      const outcome = await runOnce(workload, schedule, signal, hangLimits);
+      const outcome = await withoutStall(() => runOnce(workload, schedule, signal, hangLimits));
       return outcome.failure?.signature === this.outcome.failure!.signature ? outcome : undefined;
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
@@ -92,19 +97,12 @@ export class SavedFailure {
   }
 
   #save(outcome: Outcome): void {
-    const { timeline, page, waiting, kept } = outcome.failure!;
+    const { renderPage } = this.#options;
     this.outcome = outcome;
-    for (const name of ["files", "run-dir"]) rmSync(this.file(name), { recursive: true, force: true });
-    mkdirSync(this.directory, { recursive: true });
-    writeFileSync(this.file("original.json"), formatSchedule(this.#original));
-    writeFileSync(this.file("schedule.json"), formatSchedule(outcome.schedule));
-    writeFileSync(this.file("timeline.txt"), timeline + waiting.map((line) => `${line}\n`).join(""));
-    writeFileSync(this.file("run.html"), this.#options.renderPage(page));
-    for (const [name, output] of outcome.outputs) writeFileSync(this.file(`${name}.log`), output);
-    for (const [name, bytes] of kept.files) {
-      mkdirSync(path.dirname(this.file(name)), { recursive: true });
-      writeFileSync(this.file(name), bytes);
-    }
+    if (!existsSync(path.join(this.firstDirectory, "schedule.json")))
+      saveRun(this.firstDirectory, this.first, renderPage);
+    saveRun(this.directory, outcome, renderPage);
+    writeFileSync(this.file("original.json"), formatSchedule(this.first.schedule));
   }
 }
 

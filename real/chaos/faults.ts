@@ -23,6 +23,8 @@ export type FaultName = Category | "leader-partition";
 
 /** The servers' interval for removing empty containers, in a run with `container-removal`. */
 export const EAGER_CONTAINER_CHECK: Millis = 20;
+/** That fault holds a reply back for so long. */
+const CONTAINER_GONE: Millis = 5 * EAGER_CONTAINER_CHECK;
 
 interface Site {
   readonly when: When;
@@ -64,11 +66,8 @@ function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers },
       const by = 5 + prng.below(Math.floor(sessionTimeout / 20));
       return { kind: "slow", from: "servers", to: host, by, lasts: sessionTimeout };
     }
-    case "container-removal": {
-      // Holds the reply back until the container is gone.
-      const by = 5 * EAGER_CONTAINER_CHECK;
-      return { kind: "slow", from: "servers", to: host, by, lasts: by };
-    }
+    case "container-removal":
+      return { kind: "slow", from: "servers", to: host, by: CONTAINER_GONE, lasts: CONTAINER_GONE };
   }
 }
 
@@ -81,6 +80,10 @@ function lateReconnect({ settings: { sessionTimeout, servers, clients }, prng }:
   const when: When = servers > 1 ? { says: "NEWLEADER", nth: 1 } : { host: "server1", fact: "established", nth: 1 };
   const lasts = Math.round((sessionTimeout * (65 + prng.below(16))) / 100);
   return { when, fault: { kind: "partition", groups: [numbered("client", clients), ["servers"]], lasts } };
+}
+
+export function isContainerRemoval(fault: ControlFault): boolean {
+  return fault.kind === "slow" && fault.by === CONTAINER_GONE && fault.lasts === CONTAINER_GONE;
 }
 
 /** The category of a fault from a file or the control API. A fault that fits none is named by its kind. */

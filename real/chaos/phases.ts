@@ -41,6 +41,7 @@ export interface Parts {
   readonly sections: Sections;
   readonly clock: RunClock;
   readonly hangLimits: HangLimits | undefined;
+  readonly hasStalled: () => boolean;
   readonly signal: AbortSignal;
 }
 
@@ -185,9 +186,9 @@ export class Phases {
 
   /** Only the copies need a session: another command may drive them over HTTP. */
   #requireConnection(failure: Failure | undefined): void {
-    const { injector, commands, workload } = this.#parts;
-    // A fault may be the reason why it could not connect.
-    if (failure !== undefined && injector.struck.length > 0) return;
+    const { injector, commands, workload, hasStalled } = this.#parts;
+    // A fault or a stall may be the reason why it could not connect.
+    if (failure !== undefined && (injector.struck.length > 0 || hasStalled())) return;
     const client = (failure?.clients ?? this.#copies).find(
       (name) => this.#copies.includes(name) && !injector.sessions.connected.has(name),
     );

@@ -129,7 +129,7 @@ export class Placer {
   }
 
   /** Counts the faults that took effect in a run from {@link next}, and records the points of its recoveries. */
-  learn(run: Recorded, effective: readonly Struck[]): void {
+  learn(run: Recorded, effective: readonly Pick<Struck, "when" | "fault">[]): void {
     const alignment = new Alignment(this.#baseline.recording, run.recording);
     for (const { fault, when } of effective) {
       const placed = this.#placed.get(fault);

@@ -4,7 +4,10 @@ import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
 import { PacketLog } from "../../sim/wire/packet-log.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
+import type { RealAccount } from "../account.ts";
+import { accountOf, stallsOf } from "../account.ts";
 import type { Struck } from "../control/injector.ts";
 import { Injector } from "../control/injector.ts";
 import { RealEnsemble } from "../ensemble.ts";
@@ -18,12 +21,13 @@ import { controlRoutes } from "./control-routes.ts";
 import type { ControlServer } from "./control-server.ts";
 import { serveControl } from "./control-server.ts";
 import { Effects } from "./effects.ts";
-import { EAGER_CONTAINER_CHECK } from "./faults.ts";
 import { describeWaiting, readOwners } from "./hang.ts";
 import { KeptFiles } from "./kept-files.ts";
 import type { Failure, HangLimits } from "./phases.ts";
 import { Phases } from "./phases.ts";
 import type { Recording } from "./points.ts";
+import type { RunFacts } from "./recorder.ts";
+import { Recorder } from "./recorder.ts";
 import { Refusal } from "./refusal.ts";
 import type { Schedule } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
@@ -42,13 +46,10 @@ export interface Evidence extends Rendered {
   readonly kept: KeptFiles;
 }
 
-export interface Outcome {
+export interface Outcome extends Pick<RunFacts, "faults" | "firstSessionAt"> {
   readonly schedule: Schedule;
   readonly struck: readonly Struck[];
-  /** The faults in `struck` that did not reach their target. */
-  readonly withoutEffect: ReadonlySet<Struck>;
-  /** Only checked in runs with `container-removal`. */
-  readonly removedContainer: boolean;
+  readonly account: RealAccount;
   readonly warnings: readonly string[];
   readonly recording: Recording;
   readonly lasted: Millis;
@@ -89,6 +90,12 @@ export async function runOnce(
   }
 }
 
+function scenarioOf({ seed, servers, sessionTimeout }: Schedule): Scenario {
+  const tickTime = Math.ceil(sessionTimeout / TICKS_PER_SESSION);
+  const config = { tickTime, minSessionTimeout: sessionTimeout, maxSessionTimeout: sessionTimeout };
+  return withDefaults(scenario({ name: "chaos", seed, voters: servers, config }));
+}
+
 class Run {
   readonly #workload: Workload;
   readonly #schedule: Schedule;
@@ -105,6 +112,7 @@ class Run {
   readonly #watches: Watches;
   readonly #trace: Trace;
   readonly #steps = new StepLog();
+  #recorder: Recorder | undefined;
   #clock: RunClock | undefined;
   #servers: readonly LocalServer[] = [];
   #control: ControlServer | undefined;
@@ -143,6 +151,7 @@ class Run {
     injector.onStruck = (struck) => {
       this.#clock?.struck(struck.fault, performance.now());
       this.#effects.struck(struck);
+      this.#recorder?.struck.push(struck);
     };
   }
 
@@ -153,10 +162,12 @@ class Run {
     let failure: Failure | undefined;
     let measured: Pick<Outcome, "lasted" | "recording" | "pace" | "together">;
     let waiting: readonly string[] = [];
+    let facts: RunFacts;
     let warnings: readonly string[];
     try {
       const clock = await this.#start(runSeed);
       const sections = this.#sections;
+      const factsSoFar = (): RunFacts => this.#recorder!.facts(sections, this.#effects.withoutEffect);
       const phases = new Phases({
         workload,
         schedule,
@@ -165,6 +176,7 @@ class Run {
         sections,
         clock,
         hangLimits,
+        hasStalled: () => stallsOf(accountOf(factsSoFar())).length > 0,
         signal: this.#signal,
       });
       failure = await phases.work();
@@ -179,6 +191,8 @@ class Run {
         pace: { total: clock.elapsed, silence: clock.longestSilence },
       };
       ({ warnings } = phases);
+      facts = factsSoFar();
+      this.#recorder!.stop();
       this.#trace.stop();
       if (failure?.invariant === "command hangs") waiting = await this.#explainHang(failure.clients);
     } finally {
@@ -195,9 +209,9 @@ class Run {
       ...measured,
       schedule,
       struck: injector.struck,
-      withoutEffect: this.#effects.withoutEffect,
-      removedContainer:
-        schedule.containerCheck === EAGER_CONTAINER_CHECK && this.#effects.removedContainer(this.#directory),
+      account: accountOf(this.#effects.withContainers(facts, schedule, this.#directory)),
+      faults: facts.faults,
+      firstSessionAt: facts.firstSessionAt,
       warnings: [...warnings, ...this.#effects.warnings],
       entries: this.#sections.entries,
       outputs: new Map([...commands.hosts].map(([name, { output }]) => [name, output])),
@@ -211,11 +225,8 @@ class Run {
   }
 
   #newEnsemble(): RealEnsemble {
-    const { seed, servers, sessionTimeout } = this.#schedule;
-    const tickTime = Math.ceil(sessionTimeout / TICKS_PER_SESSION);
-    const config = { tickTime, minSessionTimeout: sessionTimeout, maxSessionTimeout: sessionTimeout };
     return new RealEnsemble(
-      withDefaults(scenario({ name: "chaos", seed, voters: servers, config })),
+      scenarioOf(this.#schedule),
       (what, server) => {
         // Some faults, such as corrupt packets, make a server exit.
         if (this.#injector.struck.length > 0) this.#ensemble.world.host(server).startLater(RESTART_MICROS);
@@ -243,6 +254,7 @@ class Run {
       VIVARIUM_RUN_DIR: this.#shared,
     };
     await commands.addClients(all, this.#workload.port);
+    this.#recorder = new Recorder(injector, scenarioOf(schedule), schedule);
     const timed = schedule.faults.filter(({ when }) => "at" in when);
     for (const planned of schedule.faults) if (!timed.includes(planned)) injector.arm(planned);
     injector.sessions.onConnected = (client) => {
@@ -284,6 +296,7 @@ class Run {
 
   async #end(): Promise<void> {
     this.#abort.abort();
+    this.#recorder?.stop();
     this.#trace.stop();
     this.#injector.disarm();
     this.#injector.sessions.onConnected = () => {};

@@ -1,5 +1,6 @@
 /** Checks mutual exclusion in the critical sections that clients report through the control API. */
 import type { Millis } from "../../core/actor.ts";
+import type { Stay } from "../account.ts";
 import type { CommandHost } from "../control/command-host.ts";
 import type { Injector } from "../control/injector.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
@@ -16,13 +17,18 @@ export interface Overlap {
   readonly what: string;
 }
 
+type Inside = Entry & Pick<Stay, "sessions"> & { readonly since: Millis };
+
+const STAYS_MAX = 100_000;
+
 export class Sections {
-  inside: readonly (Entry & { readonly since: Millis })[] = [];
+  inside: readonly Inside[] = [];
   entries = 0;
   violation: Overlap | undefined;
   readonly #injector: Injector;
   readonly #commands: ReadonlyMap<string, CommandHost>;
   readonly #grace: Millis;
+  readonly #ended: Stay[] = [];
 
   constructor(injector: Injector, commands: ReadonlyMap<string, CommandHost> = new Map(), grace: Millis = 0) {
     this.#injector = injector;
@@ -30,11 +36,17 @@ export class Sections {
     this.#grace = grace;
   }
 
+  /** Those that go on count until now. */
+  get stays(): Stay[] {
+    return [...this.#ended, ...this.inside.map((one) => this.#stayOf(one))];
+  }
+
   enter(entry: Entry): Overlap | undefined {
     const { client, section } = entry;
     // The request of a killed process can arrive after its death.
     if (!this.#isAlive(client)) return undefined;
-    this.inside = [...this.inside, { ...entry, since: this.#injector.now }];
+    const sessions = this.#injector.sessions.attached.flatMap((one) => (one.client === client ? one.id : []));
+    this.inside = [...this.inside, { ...entry, sessions, since: this.#injector.now }];
     this.entries++;
     this.#injector.holder = client;
     // Checks before fault triggers see the entry, because a pause at this point would hide the overlap.
@@ -47,6 +59,7 @@ export class Sections {
   leave(client: string, section: string): boolean {
     const index = this.inside.findIndex((one) => one.client === client && one.section === section);
     if (index < 0) return false;
+    if (this.#ended.length < STAYS_MAX) this.#ended.push(this.#stayOf(this.inside[index]!));
     this.inside = this.inside.toSpliced(index, 1);
     this.#log(client, `leaves ${section}`);
     return true;
@@ -79,6 +92,12 @@ export class Sections {
     const overlap = who === undefined ? undefined : { section, what: `${who} ${JSON.stringify(section)}` };
     this.violation ??= overlap;
     return overlap;
+  }
+
+  #stayOf({ client, section, since, sessions }: Inside): Stay {
+    const { paused = false, resumedAt = -Infinity } = this.#commands.get(client) ?? {};
+    const isExcused = paused || performance.now() - resumedAt <= this.#grace;
+    return { client, section, at: since, lasted: this.#injector.now - since, sessions, isExcused };
   }
 
   #isAlive(client: string): boolean {

@@ -6,6 +6,7 @@ import type { Injector } from "../control/injector.ts";
 import { Logs } from "../observe/txn-logs.ts";
 import { monotonicMicros } from "../servers/messages.ts";
 import { PORTS } from "../../sim/wire/tap.ts";
+import { DefaultMap } from "../../sim/base/default-map.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import type { TappedEnd } from "../../sim/wire/tap.ts";
 import type { Violation } from "../../sim/run/report.ts";
@@ -35,6 +36,10 @@ export const NOT_DETERMINISTIC =
 const REQUESTS_MAX = 20_000;
 const BYTES_MAX = 64 * 1024 * 1024;
 const PRINTED_MAX = 200;
+const TAIL_LINES = 20;
+const TAIL_WIDTH = 300;
+
+type Note = { readonly at: Micros; readonly client: string; readonly text: string };
 
 export class Trace {
   readonly #injector: Injector;
@@ -42,9 +47,10 @@ export class Trace {
     () => this.#now,
     () => 0,
   );
-  readonly #notes: { readonly at: Micros; readonly client: string; readonly text: string }[] = [];
+  readonly #notes: Note[] = [];
+  /** The last lines of each client, and the number of those before them. */
+  readonly #printed = new DefaultMap<string, { lines: Note[]; leftOut: number }>(() => ({ lines: [], leftOut: 0 }));
   readonly #untap: () => void;
-  #printed = 0;
   #stopped = false;
   #truncated = false;
 
@@ -70,10 +76,15 @@ export class Trace {
   }
 
   note(client: string, text: string): void {
-    if (!this.#stopped && this.#notes.push({ at: this.#now, client, text }) >= REQUESTS_MAX) this.#truncate();
+    if (!this.#stopped && !this.#truncated && this.#notes.push({ at: this.#now, client, text }) >= REQUESTS_MAX)
+      this.#truncate();
   }
   printed(client: string, line: string): void {
-    if (line.trim() !== "" && this.#printed++ < PRINTED_MAX) this.note(client, `prints "${printable(line)}"`);
+    if (this.#stopped || line.trim() === "") return;
+    const own = this.#printed.of(client);
+    if (own.lines.push({ at: this.#now, client, text: line }) <= PRINTED_MAX) return;
+    own.lines.shift();
+    own.leftOut++;
   }
   stop(): void {
     if (this.#stopped) return;
@@ -95,13 +106,21 @@ export class Trace {
     const clock = { now: 0 };
     log.attach(clock, this.#history, logs);
     ensemble.events.ordered.deliver(ensemble.began, [log], (at) => (clock.now = at));
-    for (const { at, client, text } of this.#notes) {
+    const printed = [...this.#printed.values()].flatMap(({ lines }) =>
+      lines.map((line) => ({ ...line, text: `prints "${printable(line.text)}"` })),
+    );
+    for (const { at, client, text } of [...printed, ...this.#notes].sort((a, b) => a.at - b.at)) {
       clock.now = at;
       log.said(client, text);
     }
     const opening = [
       `${name}: ${plural(servers.length, "server")}, ${plural(clients.length, "client")}, ${plural(struck.length, "fault")}.`,
       NOT_DETERMINISTIC,
+      ...[...this.#printed].flatMap(([client, { leftOut }]) =>
+        leftOut > 0
+          ? `Of ${client}'s output, the first ${plural(leftOut, "line")} are left out: see ${client}.log.`
+          : [],
+      ),
       ...(this.#truncated
         ? [`Recording stopped at its limit of ${REQUESTS_MAX} requests or ${BYTES_MAX >> 20} MiB.`]
         : []),
@@ -114,17 +133,30 @@ export class Trace {
 
   #truncate(): void {
     this.#truncated = true;
-    this.stop();
+    this.#untap();
+    this.#injector.ensemble.events.ordered.close();
   }
   get #now(): Micros {
     return monotonicMicros() - this.#injector.ensemble.began;
   }
 }
 
-/** The end of a command's output, indented. */
-export function tailOf(output: string): string[] {
+/** The end of a command's output, indented, with a line that repeats only once. `file` has the rest. */
+export function tailOf(output: string, file?: string): string[] {
   const lines = output.trim() === "" ? [] : output.trimEnd().split("\n");
-  return lines.slice(-20).map((line) => `  | ${printable(line.slice(0, 300))}`);
+  const tail: string[] = [];
+  let isCut = false;
+  while (lines.length > 0 && tail.length < TAIL_LINES) {
+    const line = lines.at(-1)!;
+    const times = lines.splice(lines.findLastIndex((other) => other !== line) + 1).length;
+    const rest = `${line.length > TAIL_WIDTH ? "…" : ""}${times > 1 && line !== "" ? ` (${times} times)` : ""}`;
+    isCut ||= line.length > TAIL_WIDTH;
+    tail.unshift(`  | ${printable(line.slice(0, TAIL_WIDTH))}${rest}`);
+  }
+  const what = lines.length > 0 ? plural(lines.length, "earlier line") : "the ends of long lines";
+  return lines.length > 0 || isCut
+    ? [`  (${what} left out${file === undefined ? "" : `: see ${file}`})`, ...tail]
+    : tail;
 }
 
 function printable(line: string): string {

@@ -16,7 +16,7 @@ export interface CommandEvents {
   failedToStart(error: NodeJS.ErrnoException): void;
 }
 
-const OUTPUT_MAX = 256 * 1024;
+const OUTPUT_MAX = 4 * 1024 * 1024;
 const LINE_MAX = 500;
 /** How long to read output after the exit. A detached descendant can keep the pipes open forever. */
 const DRAIN_MS = 500;
@@ -25,8 +25,6 @@ const SHUTDOWN_POLL_MS = 50;
 export class CommandHost implements AnyHost {
   readonly name: string;
   readonly disk: AnyHost["disk"] = { copy: () => new Map(), replace: () => {} };
-  /** The end of its standard output and error. */
-  output = "";
   /** When its last pause ended, by `performance.now()`. */
   resumedAt: number = -Infinity;
   readonly #command: readonly string[];
@@ -36,6 +34,7 @@ export class CommandHost implements AnyHost {
   #closed: Promise<void> | undefined;
   /** The signal by which a fault is ending the process. */
   #ending: NodeJS.Signals | undefined;
+  #output = "";
   #terminating = false;
   #pausedUntil = 0;
   #resume: NodeJS.Timeout | undefined;
@@ -48,6 +47,11 @@ export class CommandHost implements AnyHost {
     this.#events = events;
   }
 
+  /** Its standard output and error, or their end. */
+  get output(): string {
+    if (this.#output.length <= OUTPUT_MAX) return this.#output;
+    return `(Earlier output is left out. The limit is ${OUTPUT_MAX >> 20} MiB.)\n${this.#output.slice(-OUTPUT_MAX)}`;
+  }
   get running(): boolean {
     return this.#tree !== undefined && this.#ending !== "SIGKILL";
   }
@@ -151,7 +155,8 @@ export class CommandHost implements AnyHost {
   #read(stream: Readable): void {
     let partial = "";
     stream.setEncoding("utf8").on("data", (text: string) => {
-      this.output = (this.output + text).slice(-OUTPUT_MAX);
+      if (this.#output.length > 2 * OUTPUT_MAX) this.#output = this.#output.slice(-OUTPUT_MAX);
+      this.#output += text;
       const lines = (partial + text).split(/\r?\n/).map((line) => line.slice(0, LINE_MAX));
       partial = lines.pop()!;
       for (const line of lines) this.#events.printed(line);

@@ -15,6 +15,8 @@ export interface Struck {
   readonly at: Millis;
   readonly when: When | undefined;
   readonly fault: ControlFault;
+  /** One record for each host that its roles stood for. */
+  readonly resolved: readonly ControlFault[];
 }
 
 const RETRY_MS = 20;
@@ -84,7 +86,7 @@ export class Injector {
   /** Returns the injected faults, with roles resolved. Empty if the fault has no target at the moment. */
   strike(fault: ControlFault, when?: When): ControlFault[] {
     const resolved = resolveRoles(fault, (name) => this.#resolve(name)).filter((one) => this.#hasTarget(one));
-    if (resolved.length > 0) this.#record(fault, when);
+    if (resolved.length > 0) this.#record(fault, when, resolved);
     for (const one of resolved) {
       if (one.kind === "expire") for (const session of this.sessionsOf(one.host)) this.#expire(session);
       else this.ensemble.world.strike(one);
@@ -142,8 +144,8 @@ export class Injector {
     this.sessions.expire(id);
   }
 
-  #record(fault: ControlFault, when: When | undefined): void {
-    const struck = { at: this.now, when, fault };
+  #record(fault: ControlFault, when: When | undefined, resolved: readonly ControlFault[] = [fault]): void {
+    const struck = { at: this.now, when, fault, resolved };
     if (this.struck.push(struck) > FAULTS_MAX) this.struck.shift();
     this.onStruck(struck);
   }

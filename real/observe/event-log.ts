@@ -11,6 +11,8 @@ import { ROLE_CODES } from "../../sim/faults/fact-listener.ts";
 
 export class ServerEvents implements WorldEvents {
   readonly ordered: OrderedEvents = new OrderedEvents();
+  /** Only roles, exits, faults and the ends of sessions. It is small enough to go on after `ordered` is closed. */
+  readonly outline: OrderedEvents = new OrderedEvents();
   readonly #names: readonly string[];
   readonly #failed: (what: string, server: string) => void;
   readonly #roles: Roles = new Roles();
@@ -34,6 +36,8 @@ export class ServerEvents implements WorldEvents {
   fact({ name: host }: RealServer, fact: Fact): void {
     this.factCount++;
     this.ordered.add(fact.at, (observer) => deliverFact(observer, host, fact));
+    if (fact.name === "role" || fact.name === "sessionClosed")
+      this.outline.add(fact.at, (observer) => deliverFact(observer, host, fact));
     for (const observer of [this.#roles, this.#state]) deliverFact(observer, host, fact);
   }
   readonly #state: Observer = {
@@ -52,11 +56,13 @@ export class ServerEvents implements WorldEvents {
     this.ordered.add(at, (observer) => observer[method]?.(name, ...(args as [never, never])));
   }
   struck(fault: Parameters<WorldEvents["struck"]>[0]): void {
-    this.ordered.add(monotonicMicros(), (observer) => observer.onFault?.(fault, fault));
+    for (const events of [this.ordered, this.outline])
+      events.add(monotonicMicros(), (observer) => observer.onFault?.(fault, fault));
   }
   ended(...[{ name }, { code, signal, stderr }, unexpected]: Parameters<WorldEvents["ended"]>): void {
     const exit: Exit = code === null ? { kind: "crashed" } : { kind: "halted", code, reason: stderr };
-    this.ordered.add(monotonicMicros(), (observer) => observer.onExit?.(name, false, exit));
+    for (const events of [this.ordered, this.outline])
+      events.add(monotonicMicros(), (observer) => observer.onExit?.(name, false, exit));
     this.#roles.onExit(name);
     if (unexpected) this.#failed(`${name} ended (${signal ?? `exit code ${code}`}): ${stderr}`, name);
   }
