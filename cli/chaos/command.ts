@@ -5,7 +5,7 @@ import { InvalidArgumentError, Option } from "commander";
 import { prepareDirectory } from "../../net/directories.ts";
 import { StartError } from "../../net/start-error.ts";
 import type { Category } from "../../real/chaos/faults.ts";
-import { CATEGORIES } from "../../real/chaos/faults.ts";
+import { CATEGORIES, DEFAULT_CATEGORIES } from "../../real/chaos/faults.ts";
 import type { Settings } from "../../real/chaos/schedule.ts";
 import { CLIENTS_MAX, DEFAULTS, RANGES, readSchedule } from "../../real/chaos/schedule.ts";
 import type { Workload } from "../../real/chaos/workload.ts";
@@ -61,7 +61,11 @@ export function register(command: Command): void {
     .option("--port <port>", "the first of the ports that clients connect to (default: free ones)", whole(1, PORT_MAX))
     .option("--set <key=value>", "a line for every server's zoo.cfg; can be repeated", configLines("enforceQuota=true"))
     .addOption(setting("--servers <n>", "servers in the ensemble"))
-    .option("--faults <list>", `place only these: ${CATEGORIES.join(", ")}; or none`, categories)
+    .option(
+      "--faults <list>",
+      `place only these: ${CATEGORIES.join(", ")}; or none (default: all but the last two)`,
+      categories,
+    )
     .option(
       "--span <n>",
       "place faults only at each client's first n writes or reads (default: all)",
@@ -152,7 +156,7 @@ function invocationOf(command: readonly string[], options: ChaosOptions): Invoca
   prepareDirectory(options.out, "--out");
   const choices = {
     ...(schedule === undefined ? GENERATED_DEFAULTS : REPLAY_DEFAULTS),
-    faults: CATEGORIES,
+    faults: DEFAULT_CATEGORIES,
     span: Infinity,
     ...options,
   };

@@ -23,7 +23,7 @@ export interface Hit {
 export class Alignment {
   readonly #baseline: Recording;
   readonly #run: Recording;
-  /** For each client, maps the run's steps to the baseline's. */
+  /** For a client of the run and one of the baseline, maps the steps of the first to those of the second. */
   readonly #aligned = new Map<string, ReadonlyMap<Step, Step>>();
 
   constructor(baseline: Recording, run: Recording) {
@@ -33,19 +33,21 @@ export class Alignment {
 
   /** The baseline step at which the trigger planned for `target` fired. Undefined if the baseline has no such step. */
   of(target: Step, when: PacketPoint): Hit | undefined {
-    const { client } = target;
     const fired = counted(this.#run, when)[when.nth - 1];
     if (fired === undefined) return undefined;
-    if (!this.#aligned.has(client))
-      this.#aligned.set(client, align(stepsOf(this.#run, client), stepsOf(this.#baseline, client)));
-    const aligned = this.#aligned.get(client)!;
+    const pair = `${fired.client} ${target.client}`;
+    if (!this.#aligned.has(pair))
+      this.#aligned.set(pair, align(stepsOf(this.#run, fired.client), stepsOf(this.#baseline, target.client)));
+    const aligned = this.#aligned.get(pair)!;
     const step = aligned.get(fired) ?? (kindOf(fired, true) === kindOf(target, true) ? target : undefined);
     return step && { step, wasRetried: repetitionsOf(fired, this.#run).some((one) => !aligned.has(one)) };
   }
 }
 
 export function counted({ steps }: Recording, when: PacketPoint): Step[] {
-  return steps.filter(({ client, says }) => client === when.to && says.startsWith(when.says));
+  return steps.filter(
+    ({ client, owner, says }) => (client === when.to || owner === when.to) && says.startsWith(when.says),
+  );
 }
 
 /** The step at a trigger, if the same request follows soon. */

@@ -4,11 +4,11 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { Struck } from "../control/injector.ts";
 import type { ControlFault, Planned } from "../control/records.ts";
-import { HOLDER } from "../control/records.ts";
+import { COPY } from "../control/records.ts";
 import type { Settings } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
 
-export const CATEGORIES = [
+export const DEFAULT_CATEGORIES = [
   "lost-reply",
   "expire",
   "partition",
@@ -18,7 +18,10 @@ export const CATEGORIES = [
   "outage",
   "container-removal",
 ] as const;
-export type Category = (typeof CATEGORIES)[number];
+/** Only on request, because a test that passes under the others need not expect them. */
+export const OPTIONAL_CATEGORIES = ["crash", "down-at-start"] as const;
+export type Category = (typeof DEFAULT_CATEGORIES | typeof OPTIONAL_CATEGORIES)[number];
+export const CATEGORIES: readonly Category[] = [...DEFAULT_CATEGORIES, ...OPTIONAL_CATEGORIES];
 export type FaultName = Category | "leader-partition";
 
 /** The servers' interval for removing empty containers, in a run with `container-removal`. */
@@ -26,9 +29,16 @@ export const EAGER_CONTAINER_CHECK: Millis = 20;
 /** That fault holds a reply back for so long. */
 const CONTAINER_GONE: Millis = 5 * EAGER_CONTAINER_CHECK;
 
+/** kazoo and Curator wait 15 s for their first connection. */
+const BEYOND_START_TIMEOUTS: Millis = 20_000;
+
 interface Site {
-  readonly when: When;
-  /** A client's name, or `holder` for the client that last entered a critical section. */
+  readonly trigger: Omit<Planned, "fault">;
+  /** The client holds a lock or waits on a watch, so a long fault must outlast its session. */
+  readonly mustExpire: boolean;
+  /** How often this fault has been placed before. */
+  readonly uses: number;
+  /** A client's name, `copy`, or `holder` for the client that last entered a critical section. */
   readonly host: string;
   /** Here `clients` counts all commands, not only the instances of the main one. */
   readonly settings: Settings;
@@ -41,12 +51,13 @@ export function faultNames(only: readonly Category[], servers: number): FaultNam
 
 /** The scheduled faults for `name`. The first is the one at the site's trigger. */
 export function recordsOf(name: FaultName, site: Site): Planned[] {
-  return [{ when: site.when, fault: faultOf(name, site) }, ...(name === "outage" ? [lateReconnect(site)] : [])];
+  return [{ ...site.trigger, fault: faultOf(name, site) }, ...(name === "outage" ? [lateReconnect(site)] : [])];
 }
 
-function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers }, prng }: Site): ControlFault {
+function faultOf(name: FaultName, { host, mustExpire, uses, settings, prng }: Site): ControlFault {
+  const { sessionTimeout, servers } = settings;
   // Well above or well below the session timeout, so that the outcome recurs.
-  const lasts = Math.round(sessionTimeout * (host === HOLDER || prng.chance(3, 4) ? 1.5 : 0.2));
+  const lasts = Math.round(sessionTimeout * (mustExpire || prng.chance(3, 4) ? 1.5 : 0.2));
   switch (name) {
     case "lost-reply":
       return { kind: "cut", from: host, to: "servers", how: "reset" };
@@ -58,6 +69,11 @@ function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers },
       return { kind: "partition", groups: [[host], ["servers"]], lasts };
     case "outage":
       return { kind: "crash", host: servers > 1 ? "followers" : "servers", seed: 0, down: 2 * sessionTimeout };
+    case "crash":
+      // The program needs time to start too, before its old session expires.
+      return { kind: "crash", host, seed: 0, down: prng.below(Math.floor(sessionTimeout / 10)) };
+    case "down-at-start":
+      return { kind: "crash", host: "servers", seed: 0, down: uses === 1 ? BEYOND_START_TIMEOUTS : lasts };
     case "leader-kill":
       return { kind: "crash", host: "leader", seed: 0, down: 100 * (1 + prng.below(10)) };
     case "leader-partition":
@@ -92,5 +108,6 @@ export function categoryOf({ when, fault }: Pick<Struck, "when" | "fault">): str
   if (fault.kind === "crash" && fault.host === "leader") return "leader-kill";
   if (fault.kind !== "cut" || when === undefined) return fault.kind;
   const receiver = "client" in when ? when.client : "says" in when ? when.to : undefined;
-  return receiver?.startsWith("client") && [fault.from, fault.to].includes(receiver) ? "lost-reply" : "cut";
+  const isClient = receiver !== undefined && (receiver === COPY || receiver.startsWith("client"));
+  return isClient && [fault.from, fault.to].includes(receiver) ? "lost-reply" : "cut";
 }

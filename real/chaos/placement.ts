@@ -12,7 +12,7 @@ import type { Struck } from "../control/injector.ts";
 import type { ControlFault, Planned } from "../control/records.ts";
 import { HOLDER } from "../control/records.ts";
 import type { Category, FaultName } from "./faults.ts";
-import { EAGER_CONTAINER_CHECK, faultNames, recordsOf } from "./faults.ts";
+import { EAGER_CONTAINER_CHECK, faultNames, OPTIONAL_CATEGORIES, recordsOf } from "./faults.ts";
 import { Alignment, shapeOf } from "./alignment.ts";
 import type { Point, Recording } from "./points.ts";
 import { pointsOf, recoveryPointsOf, triggerOf } from "./points.ts";
@@ -35,7 +35,7 @@ type Proposal = Placement<Recorded, Point>;
  * client that wakes from a pause inside a partition cannot know in time that it lost its lock.
  */
 const ROTATION = ["recovery", "expire", "outage", "partition", "pause"] as const;
-const LONG = ["expire", "outage", "partition", "pause"] as const;
+const LONG = ["expire", "outage", "partition", "pause", ...OPTIONAL_CATEGORIES] as const;
 const SHORT: readonly FaultName[] = ["leader-kill", "leader-partition", "latency", "container-removal"];
 const PROPOSALS = 5000;
 const LOST_REPLIES_MAX = 16;
@@ -43,6 +43,8 @@ const LOST_REPLIES_MAX = 16;
 const LOST_REPLIES_APART = 4;
 /** Every write should lose its reply once within this share of the runs. The rest make up for triggers that missed. */
 const SWEEP_SHARE = 0.6;
+
+const isAtStep = ({ type, at }: Point): boolean => at === undefined && type !== "start";
 
 export class Placer {
   /** The points that `span` left out, and all others. */
@@ -54,6 +56,12 @@ export class Placer {
   readonly #prng: Prng;
   readonly #planner: Planner<Recorded, Point>;
   readonly #writes: readonly Point[];
+  /** The longest first. */
+  readonly #waits: readonly Point[];
+  /** How many long faults each client of the baseline has had while it waited. */
+  readonly #waited = new Map<string, number>();
+  /** The position of each step in the baseline. */
+  readonly #positions = new Map<Step, number>();
   readonly #atStep: ReadonlyMap<Step | undefined, Point>;
   readonly #lostPerRun: number;
   /** By fault name, then by point or kind of point. Scheduling a fault counts 1, and injecting it 1 more. */
@@ -80,8 +88,10 @@ export class Placer {
     this.points = { beyond, within: points.length };
     for (const { kind, type } of points) if (type === "other") this.#planner.markCommon(kind);
     this.#planner.record(baseline, points);
-    this.#atStep = new Map(points.filter(({ type }) => type !== "idle").map((point) => [point.step, point]));
+    this.#atStep = new Map(points.filter(isAtStep).map((point) => [point.step, point]));
     this.#writes = points.filter(({ type, faults }) => type === "write" && faults.includes("lost-reply"));
+    this.#waits = points.filter(({ type }) => type === "wait").sort((a, b) => b.at! - b.step.at - (a.at! - a.step.at));
+    for (const [i, step] of baseline.recording.steps.entries()) this.#positions.set(step, i);
     const wanted = (this.#writes.length + Object.keys(this.coverage).length) / (SWEEP_SHARE * search.runs);
     this.#lostPerRun = Math.min(Math.ceil(wanted), LOST_REPLIES_MAX);
   }
@@ -104,7 +114,8 @@ export class Placer {
 
   next(seed: number): Schedule {
     const all = Array.from({ length: PROPOSALS }, () => this.#planner.next() ?? []).flat();
-    const turn = ROTATION[seed % ROTATION.length]!;
+    const rotation = [...ROTATION, ...OPTIONAL_CATEGORIES.filter((name) => this.#search.faults.includes(name))];
+    const turn = rotation[seed % rotation.length]!;
     const deeper = all.filter(({ schedule }) => schedule !== this.#baseline);
     if (turn === "recovery" && deeper.length > 0) return this.#extend(this.#leastTried(deeper), seed);
 
@@ -113,7 +124,7 @@ export class Placer {
     const chosen: Proposal[] = [];
     const possible = LONG.filter((name) => of(name).length > 0);
     const long = possible.find((name) => name === turn) ?? possible[seed % possible.length];
-    if (long !== undefined) chosen.push(this.#leastTried(this.#preferringEntries(long, of(long))));
+    if (long !== undefined) chosen.push(this.#leastTried(this.#preferred(long, of(long))));
     // Stale holders overlap only briefly after an outage, and another reconnect or a delay would outlast that.
     const isAlone = long === "outage" && chosen[0]!.point.type === "entry";
     const lost = isAlone ? [] : this.#lostReplies(of("lost-reply"));
@@ -134,8 +145,11 @@ export class Placer {
     for (const { fault, when } of effective) {
       const placed = this.#placed.get(fault);
       if (placed === undefined || placed === "follows") continue;
-      const mayMove = placed.schedule === this.#baseline && when !== undefined && "says" in when;
-      const hit = mayMove ? alignment.of(placed.point.step, when) : undefined;
+      const { type, step } = placed.point;
+      if (type === "wait") this.#waited.set(step.client, (this.#waited.get(step.client) ?? 0) + 1);
+      const mayMove =
+        placed.schedule === this.#baseline && isAtStep(placed.point) && when !== undefined && "says" in when;
+      const hit = mayMove ? alignment.of(step, when) : undefined;
       if (hit !== undefined && placed.fault === "lost-reply") this.#retried.set(shapeOf(hit.step), hit.wasRetried);
       const point = mayMove ? this.#atStep.get(hit?.step) : placed.point;
       if (!point?.faults.includes(placed.fault as FaultName)) continue;
@@ -165,14 +179,24 @@ export class Placer {
     };
   }
 
-  /** Prefers the entry to a critical section for every second long fault, and for three of four outages. */
-  #preferringEntries(name: FaultName, proposals: Proposal[]): Proposal[] {
+  /**
+   * Prefers the entry to a critical section for every second long fault, and for three of four outages. Of the
+   * others, every second one goes to a wait on a watch, first to the clients that have had the fewest there.
+   */
+  #preferred(name: FaultName, proposals: Proposal[]): Proposal[] {
     const uses = this.#uses.get(name) ?? 0;
     this.#uses.set(name, uses + 1);
     const entries = proposals.filter(({ point }) => point.type === "entry");
     const prefersEntry = name === "outage" ? uses % 4 < 3 : uses % 2 === 0;
     // Earliest first, since no client waits behind the last holder.
-    return prefersEntry && entries.length > 0 ? entries.sort((a, b) => a.point.step.at - b.point.step.at) : proposals;
+    if (prefersEntry && entries.length > 0) return entries.sort((a, b) => a.point.step.at - b.point.step.at);
+    const waits = this.#waits.filter(({ faults }) => faults.includes(name));
+    if (waits.length === 0 || (entries.length > 0 ? uses % 4 !== 1 : uses % 2 !== 0)) return proposals;
+    const timesOf = ({ step }: Point): number => this.#waited.get(step.client) ?? 0;
+    const fewest = waits.reduce((least, one) => Math.min(least, timesOf(one)), Infinity);
+    return waits
+      .filter((one) => timesOf(one) === fewest)
+      .map((point) => ({ schedule: this.#baseline, point, fault: name }));
   }
 
   #leastUsed(names: readonly FaultName[]): FaultName {
@@ -194,16 +218,20 @@ export class Placer {
       const best = this.#leastTried(left, new Set(chosen.map(({ point }) => point.kind)));
       const { step, index } = best.point;
       chosen.push(best);
-      left = left.filter(
-        ({ point }) => point.step.client !== step.client || Math.abs(point.index - index) >= LOST_REPLIES_APART,
-      );
+      // The points of two copies can both fall to one of them.
+      const distanceOf = (point: Point): number =>
+        Math.min(
+          Math.abs(point.index - index),
+          Math.abs(this.#positions.get(point.step)! - this.#positions.get(step)!),
+        );
+      left = left.filter(({ point }) => point.step.owner !== step.owner || distanceOf(point) >= LOST_REPLIES_APART);
       // A retry moves the later triggers that count the same lines, so a run has no more of those than the sweep needs.
       const { when, matches } = triggerOf(best.point, this.#baseline.recording, this.#latest);
       if (!("says" in when)) continue;
-      const key = `${step.client} ${when.says}`;
+      const key = `${step.owner} ${when.says}`;
       counted.set(key, (counted.get(key) ?? 0) + 1);
       if (counted.get(key)! >= matches / (SWEEP_SHARE * this.#search.runs))
-        left = left.filter(({ point }) => !`${point.step.client} ${point.step.says}`.startsWith(key));
+        left = left.filter(({ point }) => !`${point.step.owner} ${point.step.says}`.startsWith(key));
     }
     return chosen;
   }
@@ -225,18 +253,24 @@ export class Placer {
     this.#count(proposal, 1);
     // A recovery's lines need not occur in the latest run.
     const another = schedule === this.#baseline ? this.#latest : this.#baseline.recording;
-    const { when } = triggerOf(point, schedule.recording, another);
+    const { when, delay } = triggerOf(point, schedule.recording, another);
     const retries = lost.filter(
-      ({ point: { step, index } }) =>
+      ({ point: { step } }) =>
         "says" in when &&
-        step.client === when.to &&
+        step.owner === when.to &&
         step.says.startsWith(when.says) &&
-        index < point.index &&
+        // A wait or an idle time begins after the retry of its step.
+        this.#positions.get(step)! < this.#positions.get(point.step)! + (delay === undefined ? 0 : 1) &&
         this.#retried.get(shapeOf(step)),
     );
     const records = recordsOf(fault as FaultName, {
-      when: "says" in when ? { ...when, nth: when.nth + retries.length } : when,
-      host: point.type === "entry" ? HOLDER : point.step.client,
+      trigger: {
+        when: "says" in when ? { ...when, nth: when.nth + retries.length } : when,
+        ...(delay !== undefined && { delay }),
+      },
+      mustExpire: point.type === "entry" || point.type === "wait",
+      uses: (this.#uses.get(fault as FaultName) ?? 1) - 1,
+      host: "logs" in when ? HOLDER : point.step.owner,
       settings: { ...this.#settings, clients: this.#commands },
       prng: this.#prng,
     });

@@ -1,15 +1,15 @@
 /**
  * Finds the points of a recorded run at which faults can be injected (replies, entries to critical sections, idle
- * times), and triggers that find them again in a run that differs a little.
+ * times, waits on watches), and triggers that find them again in a run that differs a little.
  */
 import type { Millis } from "../../core/actor.ts";
 import { printable } from "../../core/base/printable.ts";
 import type { RequestType } from "../../core/protocol/op-codes.ts";
 import { codesWhere, opName } from "../../core/protocol/op-codes.ts";
-import type { When } from "../../sim/faults/when.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
 import type { FaultPoint } from "../../sim/search/planner.ts";
-import { ANY } from "../control/records.ts";
+import type { Planned } from "../control/records.ts";
+import { ANY, COPY } from "../control/records.ts";
 import type { FaultName } from "./faults.ts";
 import type { Step } from "./steps.ts";
 
@@ -17,8 +17,8 @@ export interface Point extends FaultPoint {
   readonly faults: readonly FaultName[];
   readonly step: Step;
   readonly index: number;
-  readonly type: "write" | "entry" | "idle" | "other";
-  /** The time of an idle point, which lies after its step. */
+  readonly type: "write" | "entry" | "idle" | "wait" | "start" | "other";
+  /** The time of an idle or waiting point, which lies after its step. */
   readonly at?: Millis;
 }
 
@@ -39,6 +39,9 @@ const READS: ReadonlySet<string> = new Set(namesOf("read"));
 const VARIABLE = /[\da-f]{8,}(-[\da-f]{4,})*|\d{4,}/gi;
 const HANDSHAKE = ["session", "sasl", "auth"];
 const IDLE_MS = 300;
+/** A client with a watch counts as waiting if it gets nothing for so long, or if it next gets an event. */
+const WAIT_MS = 100;
+const FAULTS_OF_WAIT: readonly FaultName[] = ["expire", "outage", "partition", "pause"];
 /** The steps of a recovery, from the reconnect on. */
 const RECOVERY_STEPS = 4;
 
@@ -65,15 +68,19 @@ export function pointsOf(
       const add = (type: Point["type"], kind: string, at?: Millis): void => {
         const faults = allowed.filter((name) => fits(name, type, step, containers));
         if (faults.length === 0) return;
-        const isRequest = type !== "idle" && (isWrite || isRead);
+        const isRequest = at === undefined && (isWrite || isRead);
         if ((isRequest ? (isWrite ? writes : reads) : Math.max(writes, reads)) > span) beyond++;
         else points.push({ kind: who + kind, faults, step, index, type, ...(at !== undefined && { at }) });
       };
       add(isWrite ? "write" : step.op === ENTERS ? "entry" : "other", kindOf(step, true));
       // A service may do nothing but hold its session.
       const next = own[index + 1]?.at ?? end;
-      if (next - step.at >= IDLE_MS && step.op !== "closeSession")
-        add("idle", "idle", step.at + Math.min(Math.round((next - step.at) / 2), 1000));
+      if (step.op === "closeSession") continue;
+      const within = (most: Millis): Millis => step.at + Math.min(Math.round((next - step.at) / 2), most);
+      if (next - step.at >= IDLE_MS) add("idle", "idle", within(1000));
+      if (step.isWatching && step.op !== ENTERS && (next - step.at >= WAIT_MS || own[index + 1]?.op === "event"))
+        add("wait", `wait after ${kindOf(step, true)}`, within(WAIT_MS));
+      if (step === steps[0]) add("start", "start");
     }
   }
   return { points, beyond };
@@ -107,21 +114,33 @@ export function recoveryPointsOf({ steps }: Recording, nameOf: (step: Step) => F
  * move it, and keeps only the part of the path that `another` run has too. `matches`: how many replies it counts.
  */
 export function triggerOf(
-  { step, at }: Point,
+  { step, at, type }: Point,
   { steps }: Recording,
   another: Recording,
-): { readonly when: When; readonly matches: number } {
-  if (at !== undefined) return { when: { at }, matches: 1 };
-  const stable = step.says.slice(0, step.says.search(VARIABLE) >>> 0);
+): Omit<Planned, "fault"> & { readonly matches: number } {
+  // A program may take any time to start, so the servers go down as its first packet reaches the proxy.
+  if (type === "start") return { when: { says: "connect", nth: 1 }, matches: 1 };
+  if (type === "idle" && step.owner !== COPY) return { when: { at: at! }, matches: 1 };
+  const stable = stablePartOf(step, steps);
   const shared = another.steps.reduce((most, { says }) => Math.max(most, commonLength(stable, says)), 0);
   // Random names may begin alike by chance, so only whole names are kept.
   const kept = shared === stable.length ? shared : stable.slice(0, shared).lastIndexOf("/") + 1;
   const says = stable.slice(0, Math.max(kept, step.op.length + 1));
   const isEntry = step.op === ENTERS;
-  const matching = steps.filter((one) => one.says.startsWith(says) && (isEntry || one.client === step.client));
+  const matching = steps.filter((one) => one.says.startsWith(says) && (isEntry || one.owner === step.owner));
   const nth = matching.indexOf(step) + 1;
-  const when = isEntry ? { process: ANY, nth, logs: says } : { says, to: step.client, nth };
-  return { when, matches: matching.length };
+  const when = isEntry ? { process: ANY, nth, logs: says } : { says, to: step.owner, nth };
+  return { when, ...(at !== undefined && { delay: at - step.at }), matches: matching.length };
+}
+
+/** A copy's name in a path varies too, unless every copy gets such a reply. */
+function stablePartOf({ says, owner }: Step, steps: readonly Step[]): string {
+  const stable = says.slice(0, says.search(VARIABLE) >>> 0);
+  const name = owner === COPY ? /client\d+/.exec(stable) : null;
+  if (name === null) return stable;
+  const copies = new Set(steps.flatMap((one) => (one.owner === COPY ? one.client : [])));
+  const twins = Array.from(copies, (copy) => stable.replaceAll(name[0], copy));
+  return twins.every((twin) => steps.some((one) => one.says.startsWith(twin))) ? stable : stable.slice(0, name.index);
 }
 
 export function shareNodes({ steps }: Recording, clients: readonly string[]): boolean {
@@ -141,6 +160,9 @@ function mayBeLost(op: string): boolean {
 }
 
 function fits(name: FaultName, type: Point["type"], { op, path }: Step, containers: ReadonlySet<string>): boolean {
+  if (name === "down-at-start" || type === "start") return name === "down-at-start" && type === "start";
+  if (type === "wait") return FAULTS_OF_WAIT.includes(name);
+  if (name === "crash" && (type === "entry" || type === "idle")) return false;
   if (name === "lost-reply") return type !== "entry" && type !== "idle" && mayBeLost(op);
   // Programs rightly give up if they cannot connect as they start.
   if (type !== "idle" && HANDSHAKE.includes(op)) return name === "latency";

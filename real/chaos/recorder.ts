@@ -1,5 +1,4 @@
 /** Collects the facts of one chaos run, for its account. */
-import type { Millis } from "../../core/actor.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { Facts } from "../account.ts";
 import type { Injector, Struck } from "../control/injector.ts";
@@ -12,8 +11,6 @@ import type { Sections } from "./sections.ts";
 export interface RunFacts extends Facts {
   /** Those of the schedule, and then those that the control API or the end of the run has injected. */
   readonly faults: readonly (Planned | Struck)[];
-  /** Infinity if there was none. */
-  readonly firstSessionAt: Millis;
 }
 
 export class Recorder {
@@ -44,9 +41,8 @@ export class Recorder {
       );
       return [index < 0 ? faults.push(one) - 1 : index, { ...one, hadEffect: !withoutEffect.has(one) }] as const;
     });
-    const firstSessionAt = sessions.values().next().value?.heard[0] ?? Infinity;
     const servers = serverFactsOf(this.#scenario, ensemble.events.outline, ensemble.began);
-    return { ...servers, faults, strikes: new Map(strikes), calmAt: now, sessions, delays, stays, firstSessionAt };
+    return { ...servers, faults, strikes: new Map(strikes), calmAt: now, sessions, delays, stays };
   }
 
   stop(): void {

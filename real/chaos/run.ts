@@ -46,7 +46,7 @@ export interface Evidence extends Rendered {
   readonly kept: KeptFiles;
 }
 
-export interface Outcome extends Pick<RunFacts, "faults" | "firstSessionAt"> {
+export interface Outcome extends Pick<RunFacts, "faults" | "sessions"> {
   readonly schedule: Schedule;
   readonly struck: readonly Struck[];
   readonly account: RealAccount;
@@ -111,7 +111,8 @@ class Run {
   readonly #effects: Effects;
   readonly #watches: Watches;
   readonly #trace: Trace;
-  readonly #steps = new StepLog();
+  readonly #copies: readonly string[];
+  readonly #steps: StepLog;
   #recorder: Recorder | undefined;
   #clock: RunClock | undefined;
   #servers: readonly LocalServer[] = [];
@@ -127,7 +128,10 @@ class Run {
     this.#signal = AbortSignal.any([signal, this.#abort.signal]);
     this.#ensemble = this.#newEnsemble();
     const { network } = this.#ensemble;
-    // Before the injector's taps, so that a step is recorded before the fault that it triggers.
+    this.#copies = numbered("client", schedule.clients);
+    this.#steps = new StepLog(this.#copies);
+    this.#watches = new Watches(network);
+    // After the watches and before the injector's taps, so that a step is recorded before the fault that it triggers.
     new PacketLog(["client"], (...line) => this.#onPacket(...line), { pings: true }).listen(network);
     const injector = (this.#injector = new Injector(this.#ensemble));
     this.#commands = new Commands(injector, {
@@ -142,7 +146,6 @@ class Run {
     });
     this.#sections = new Sections(injector, this.#commands.hosts, schedule.grace);
     this.#effects = new Effects(injector, this.#commands.hosts);
-    this.#watches = new Watches(network);
     this.#trace = new Trace(injector);
     injector.onNote = (client, text) => {
       this.#trace.note(client, text);
@@ -211,7 +214,7 @@ class Run {
       struck: injector.struck,
       account: accountOf(this.#effects.withContainers(facts, schedule, this.#directory)),
       faults: facts.faults,
-      firstSessionAt: facts.firstSessionAt,
+      sessions: facts.sessions,
       warnings: [...warnings, ...this.#effects.warnings],
       entries: this.#sections.entries,
       outputs: new Map([...commands.hosts].map(([name, { output }]) => [name, output])),
@@ -261,7 +264,7 @@ class Run {
       commands.hosts.get(client)?.findDescendants();
       // Times count from the first session, since a command may take any time to start.
       for (const planned of timed.splice(0)) injector.arm(planned);
-      const copies = numbered("client", schedule.clients);
+      const copies = this.#copies;
       this.#together ||=
         copies.includes(client) &&
         injector.sessions.attached.some((other) => other.client !== client && copies.includes(other.client));
@@ -276,10 +279,11 @@ class Run {
     if (line === "PING") return;
     this.#clock?.active();
     this.#step(to, line);
+    if (this.#copies.includes(to)) this.#injector.replied(from, to, line);
   }
   #step(client: string, line: string): void {
     if (this.#commands.hosts.has(client))
-      this.#steps.add(client, line, performance.now(), this.#injector.struck.length);
+      this.#steps.add(client, line, performance.now(), this.#injector.struck.length, this.#watches.isWatching(client));
   }
 
   async #explainHang(clients: readonly string[]): Promise<string[]> {

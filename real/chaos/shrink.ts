@@ -4,7 +4,7 @@
  */
 import { ENTERS } from "../../sim/faults/when.ts";
 import type { Planned } from "../control/records.ts";
-import { ANY, HOLDER, resolveRoles } from "../control/records.ts";
+import { ANY, COPY, HOLDER, resolveRoles } from "../control/records.ts";
 import { dropFaults } from "../drop-faults.ts";
 import { counted, retriedStep } from "./alignment.ts";
 import type { Outcome } from "./run.ts";
@@ -79,7 +79,9 @@ function aimedAtFirstHolder(faults: readonly Planned[], section: string | undefi
         ({ fault }) =>
           ["expire", "pause"].includes(fault.kind) || (fault.kind === "partition" && fault.groups[0]?.length === 1),
       )
-      .flatMap(({ fault }) => resolveRoles(fault, (name) => [name.startsWith("client") ? HOLDER : name]))
+      .flatMap(({ fault }) =>
+        resolveRoles(fault, (name) => [name === COPY || name.startsWith("client") ? HOLDER : name]),
+      )
       .map((fault) => ({ when, fault }))
   );
 }

@@ -1,9 +1,14 @@
 /** Records where later chaos runs can inject faults: replies, watch events, and entries to critical sections. */
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
+import { COPY } from "../control/records.ts";
 
 export interface Step {
   readonly client: string;
+  /** The `to` of a trigger for it: its client, or `copy` if that is one of several copies. */
+  readonly owner: string;
+  /** After it, the client has a watch. */
+  readonly isWatching: boolean;
   /** The request that is answered, or `session`, `event` or `enters`. */
   readonly op: string;
   /** The node's path or the section's name; empty if there is none. */
@@ -24,7 +29,12 @@ const EVENT = /^(event \d+ at )(.*)$/s;
 
 export class StepLog {
   readonly steps: Step[] = [];
+  readonly #copies: readonly string[];
   #began: Millis | undefined;
+
+  constructor(copies: readonly string[] = []) {
+    this.#copies = copies.length > 1 ? copies : [];
+  }
 
   /** Converts `now` to milliseconds since the first step. */
   since(now: Millis): Millis {
@@ -32,13 +42,22 @@ export class StepLog {
   }
 
   /** `line`: a decoded packet from a server to the client, or the entry to a section. */
-  add(client: string, line: string, now: Millis, faults: number): void {
+  add(client: string, line: string, now: Millis, faults: number, isWatching: boolean = false): void {
     const parsed = this.steps.length < STEPS_MAX ? parse(line) : undefined;
     if (parsed === undefined) return;
     this.#began ??= now;
     const { op, path, says } = parsed;
-    const at = this.since(now);
-    this.steps.push({ client, op, path: path.slice(0, PATH_MAX), says: says.slice(0, PATH_MAX), at, faults });
+    const [at, owner] = [this.since(now), this.#copies.includes(client) ? COPY : client];
+    this.steps.push({
+      client,
+      owner,
+      isWatching,
+      op,
+      path: path.slice(0, PATH_MAX),
+      says: says.slice(0, PATH_MAX),
+      at,
+      faults,
+    });
   }
 }
 

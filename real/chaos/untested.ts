@@ -20,13 +20,14 @@ export class Untested {
   /** Names that differ only in their numbers belong to the same code. */
   readonly #sections = new Map<string, Section>();
   #wasKilled = false;
+  #wasBackInTime = false;
   #wasDownAtStart = false;
 
   constructor(settings: Settings) {
     this.#settings = settings;
   }
 
-  add({ account, faults, outputs, firstSessionAt }: Outcome): void {
+  add({ account, faults, outputs, sessions }: Outcome): void {
     for (const { section: name, outcome, lasted } of account.sections) {
       const key = name.replaceAll(/\d+/g, "*");
       const section = this.#sections.get(key) ?? { name, outcomes: new Set(), longest: 0 };
@@ -35,7 +36,15 @@ export class Untested {
       if (outcome === "undisturbed") section.longest = Math.max(section.longest, lasted);
     }
     const crashes = account.faults.filter(({ index }) => faults[index]!.fault.kind === "crash");
-    this.#wasKilled ||= crashes.some(({ affected }) => affected.some((host) => outputs.has(host)));
+    const opened = Array.from(sessions.values(), ({ client, heard }) => ({ client, at: heard[0]! }));
+    for (const { index, affected, struckAt } of crashes) {
+      const client = affected.find((host) => outputs.has(host));
+      if (client === undefined) continue;
+      const expiredAt = account.incidents.find(({ cause }) => cause === index)?.at ?? Infinity;
+      this.#wasKilled = true;
+      this.#wasBackInTime ||= opened.some((one) => one.client === client && one.at > struckAt! && one.at < expiredAt);
+    }
+    const firstSessionAt = opened[0]?.at ?? Infinity;
     const early = crashes.flatMap(({ struckAt = Infinity, affected }) => (struckAt < firstSessionAt ? affected : []));
     this.#wasDownAtStart ||= 2 * new Set(early.filter((host) => !outputs.has(host))).size > this.#settings.servers;
   }
@@ -53,6 +62,8 @@ export class Untested {
     const longest = short.reduce((most, one) => Math.max(most, one.longest), 0);
     if (short.length > 0)
       yield `${untested(short)}${longest > 0 ? ` Without a fault, a holder stayed for at most ${longest} ms.` : ""} Let the work in the section take ${2 * sessionTimeout} ms in this test.`;
+    if (this.#wasKilled && !this.#wasBackInTime)
+      yield "no killed command connected again before its old session had expired. Raise --session-timeout above the time that it needs to start.";
     if (spared.length > 0) yield `${untested(spared)} ${toTry("expire,partition")}`;
   }
 

@@ -11,6 +11,7 @@ import {
   readWatchTypeRequest,
   WatcherType,
 } from "../../core/protocol/requests.ts";
+import { CONFIG_PATH } from "../../core/tree/paths.ts";
 import type { Tappable, TappedEnd } from "../../sim/wire/tap.ts";
 import { ClientDecoder } from "../../sim/wire/client-decoder.ts";
 import type { ClientPackets } from "../../sim/wire/client-decoder.ts";
@@ -41,8 +42,15 @@ export class Watches {
   }
 
   of(client: string): Watch[] {
+    return this.#connectionsOf(client).flatMap(({ waiting }) => waiting);
+  }
+  isWatching(client: string): boolean {
+    return this.#connectionsOf(client).some(({ isWatching }) => isWatching);
+  }
+
+  #connectionsOf(client: string): ConnectionWatches[] {
     const own = [...this.#network.standing()].filter(({ host }) => host.name === client);
-    return own.flatMap((clientEnd) => this.#connections.get(clientEnd)?.waiting ?? []);
+    return own.flatMap((clientEnd) => this.#connections.get(clientEnd) ?? []);
   }
 }
 
@@ -54,6 +62,11 @@ class ConnectionWatches implements ClientPackets {
 
   get waiting(): Watch[] {
     return KINDS.flatMap((kind) => [...this.#paths[kind]].map((path) => ({ kind, path })));
+  }
+
+  /** Curator watches the ensemble's configuration for itself. */
+  get isWatching(): boolean {
+    return KINDS.some((kind) => this.#paths[kind].size > Number(this.#paths[kind].has(CONFIG_PATH)));
   }
 
   request({ xid, type }: RequestHeader, r: Reader): void {

@@ -7,7 +7,7 @@ import type { When } from "../../sim/faults/when.ts";
 import type { RealEnsemble } from "../ensemble.ts";
 import { monotonicMicros } from "../servers/messages.ts";
 import type { ControlFault, Hosts, Planned } from "./records.ts";
-import { ANY, FAULTS_MAX, HOLDER, resolveRoles } from "./records.ts";
+import { ANY, COPY, FAULTS_MAX, HOLDER, isAtCopy, resolveRoles } from "./records.ts";
 import type { Session } from "./sessions.ts";
 import { ProxiedSessions } from "./sessions.ts";
 
@@ -32,7 +32,7 @@ export class Injector {
   onStruck: (struck: Struck) => void = () => {};
   /** Receives timeline lines that the servers' event log does not have. */
   onNote: (client: string, text: string) => void = () => {};
-  /** The waiting faults, each with the number of output lines that have matched its `logs` trigger. */
+  /** The waiting faults, each with the number of output lines, or replies to copies, that have matched its trigger. */
   readonly #armed = new Map<Planned, number>();
 
   /** Create it before the servers start. */
@@ -70,22 +70,23 @@ export class Injector {
     this.#armed.set(planned, 0);
     // The proxy cannot see a commit. The reply is the closest point, and implies the earlier ones.
     const visible: When = "client" in when ? { ...when, write: "answered", fromNow: true } : when;
-    this.ensemble.world.on(visible, () => this.#trigger(planned));
+    if (!isAtCopy(when)) this.ensemble.world.on(visible, () => this.#trigger(planned));
   }
 
   /** A client printed a line, or reported a critical section. */
   logged(client: string, line: string): void {
-    for (const [planned, seen] of this.#armed) {
-      const { when } = planned;
-      if (!("logs" in when) || ![client, ANY].includes(when.process) || !line.startsWith(when.logs)) continue;
-      this.#armed.set(planned, seen + 1);
-      if (seen + 1 === when.nth) this.#trigger(planned);
-    }
+    this.#count(client, (when) => "logs" in when && [client, ANY].includes(when.process) && line.startsWith(when.logs));
+  }
+  /** A reply to a copy of the command has reached the proxy, and has not been forwarded yet. */
+  replied(server: string, copy: string, line: string): void {
+    this.#count(copy, (when) => isAtCopy(when) && (when.from ?? server) === server && line.startsWith(when.says));
   }
 
   /** Returns the injected faults, with roles resolved. Empty if the fault has no target at the moment. */
-  strike(fault: ControlFault, when?: When): ControlFault[] {
-    const resolved = resolveRoles(fault, (name) => this.#resolve(name)).filter((one) => this.#hasTarget(one));
+  strike(fault: ControlFault, when?: When, copy?: string): ControlFault[] {
+    const resolved = resolveRoles(fault, (name) => (name === COPY ? [copy!] : this.#resolve(name))).filter((one) =>
+      this.#hasTarget(one),
+    );
     if (resolved.length > 0) this.#record(fault, when, resolved);
     for (const one of resolved) {
       if (one.kind === "expire") for (const session of this.sessionsOf(one.host)) this.#expire(session);
@@ -117,20 +118,34 @@ export class Injector {
     this.#armed.clear();
   }
 
-  #trigger(planned: Planned): void {
+  #count(client: string, matches: (when: When) => boolean): void {
+    for (const [planned, seen] of this.#armed) {
+      if (!("nth" in planned.when) || !matches(planned.when)) continue;
+      this.#armed.set(planned, seen + 1);
+      if (seen + 1 === planned.when.nth) this.#trigger(planned, client);
+    }
+  }
+
+  #trigger(planned: Planned, copy?: string): void {
+    if (planned.delay === undefined) this.#strikeArmed(planned, copy);
+    else this.ensemble.world.on({ at: planned.delay }, () => this.#strikeArmed(planned, copy));
+  }
+
+  #strikeArmed(planned: Planned, copy: string | undefined): void {
     if (!this.#armed.has(planned)) return;
     const { when, fault } = planned;
     const hasStruck = (one: ControlFault | undefined): boolean =>
-      one !== undefined && this.strike(one, when).length > 0;
+      one !== undefined && this.strike(one, when, copy).length > 0;
     if (hasStruck(fault) || hasStruck(this.#atAnyServer(planned))) this.#armed.delete(planned);
     // An election may be under way, or the client may be reconnecting.
-    else this.ensemble.world.on({ at: RETRY_MS }, () => this.#trigger(planned));
+    else this.ensemble.world.on({ at: RETRY_MS }, () => this.#strikeArmed(planned, copy));
   }
 
   /** A cut at a client's reply, for a client that has picked another server than the schedule names. */
   #atAnyServer({ when, fault }: Planned): ControlFault | undefined {
     const client = "client" in when ? when.client : "says" in when ? when.to : undefined;
-    if (fault.kind !== "cut" || client === undefined || !this.clients.has(client)) return undefined;
+    if (fault.kind !== "cut" || client === undefined || !(client === COPY || this.clients.has(client)))
+      return undefined;
     const { names } = this.ensemble;
     // A schedule with one cut for each server already covers them all.
     const twins = [...this.armed, ...this.struck].filter(

@@ -3,13 +3,14 @@
  * name a role such as `leader` instead of a host.
  */
 import * as v from "valibot";
+import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/faults/roles.ts";
 import { FAULT_KINDS, kindOf, targetsOf, traitsOf } from "../../sim/faults/table.ts";
-import type { When } from "../../sim/faults/when.ts";
+import type { PacketPoint, When } from "../../sim/faults/when.ts";
 import { hostsOfWhen, formatWhen, whenSchema } from "../../sim/faults/when.ts";
 import type { Schema } from "../../sim/base/schema.ts";
-import { exactly, text } from "../../sim/base/schema.ts";
+import { atMost, exactly, natural, text } from "../../sim/base/schema.ts";
 
 /** The client's sessions cannot reconnect until they have timed out. */
 export interface Expire {
@@ -19,6 +20,8 @@ export interface Expire {
 export type ControlFault = Fault | Expire;
 export interface Planned {
   readonly when: When;
+  /** The time between the trigger and the fault. */
+  readonly delay?: Millis;
   readonly fault: ControlFault;
 }
 
@@ -33,6 +36,8 @@ export interface Hosts {
 export const HOLDER = "holder";
 /** As the `process` of a trigger: counts over all clients. */
 export const ANY = "any";
+/** As the `to` of a trigger: counts over all copies of the command. In its fault: the copy that has got that reply. */
+export const COPY = "copy";
 export const FAULTS_MAX = 1000;
 /** One day. Node's timers fire at once beyond 24 days. */
 const MILLIS_MAX = 86_400_000;
@@ -61,10 +66,19 @@ export function faultSchema(hosts: Hosts): Schema<ControlFault> {
 }
 
 export function plannedSchema(hosts: Hosts): Schema<Planned> {
-  return exactly({
-    when: checked(whenSchema, (when) => tooLong(when) ?? wrongTrigger(when, hosts)),
-    fault: faultSchema(hosts),
-  });
+  const schemaFor = (known: Hosts): Schema<Planned> =>
+    exactly({
+      when: checked(whenSchema, (when) => tooLong(when) ?? wrongTrigger(when, known)),
+      delay: v.exactOptional(atMost(natural, MILLIS_MAX)),
+      fault: faultSchema(known),
+    });
+  const { servers, clients, processes } = hosts;
+  const withCopy = { servers, clients: [...clients, COPY], processes: [...processes, COPY] };
+  return v.lazy((input) => schemaFor(Object(input).when?.to === COPY && processes.length > 0 ? withCopy : hosts));
+}
+
+export function isAtCopy(when: When): when is PacketPoint & { readonly to: typeof COPY } {
+  return "says" in when && when.to === COPY;
 }
 
 export function describeFault(fault: ControlFault): string {
@@ -75,9 +89,11 @@ export function describeFault(fault: ControlFault): string {
     : kindOf(fault).format(fault);
 }
 
-export function describePlanned({ when, fault }: Planned): string {
+export function describePlanned({ when, delay, fault }: Planned): string {
   const trigger = "logs" in when && when.process === ANY ? { ...when, process: "any client" } : when;
-  return `${formatWhen(trigger)}, ${describeFault(fault)}`;
+  const [named] = resolveRoles(fault, (name) => [name === COPY ? "that copy" : name]);
+  const later = delay === undefined ? "" : `, and ${delay} ms more`;
+  return `${formatWhen(isAtCopy(when) ? { ...when, to: "any copy" } : trigger)}${later}, ${describeFault(named!)}`;
 }
 
 /** One record for each host that a role stands for; none if a role is vacant. */

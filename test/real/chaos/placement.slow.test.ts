@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import type { Category } from "../../../real/chaos/faults.ts";
-import { CATEGORIES, EAGER_CONTAINER_CHECK } from "../../../real/chaos/faults.ts";
+import { CATEGORIES, DEFAULT_CATEGORIES, EAGER_CONTAINER_CHECK } from "../../../real/chaos/faults.ts";
 import { Placer } from "../../../real/chaos/placement.ts";
 import { shareNodes } from "../../../real/chaos/points.ts";
 import type { Schedule } from "../../../real/chaos/schedule.ts";
@@ -45,7 +45,7 @@ function play(lines: readonly string[], schedule: Schedule) {
 
 function search(
   program: Program,
-  { seed = 1, runs = 20, span = Infinity, faults = CATEGORIES as readonly Category[] } = {},
+  { seed = 1, runs = 20, span = Infinity, faults = DEFAULT_CATEGORIES as readonly Category[] } = {},
 ) {
   const prng = new Prng(seed);
   const placer = new Placer(play(program(prng), { ...DEFAULTS, seed, faults: [] }), 1, { runs, span, faults });
@@ -115,7 +115,8 @@ const categoriesOf = ({ placer, schedules }: ReturnType<typeof search>) =>
   new Set(schedules.flatMap(({ faults }) => faults.flatMap(({ fault }) => placer.categoryOf(fault) ?? [])));
 
 test("20 runs use every fault category, and their schedules are valid schedule files", () => {
-  const result = search(LOCK);
+  expect(categoriesOf(search(LOCK))).toEqual(new Set(DEFAULT_CATEGORIES));
+  const result = search(LOCK, { faults: CATEGORIES });
   expect(categoriesOf(result)).toEqual(new Set(CATEGORIES));
   const schema = plannedSchema({
     servers: ["server1", "server2", "server3"],
@@ -124,7 +125,7 @@ test("20 runs use every fault category, and their schedules are valid schedule f
   });
   for (const planned of result.schedules.flatMap(({ faults }) => faults))
     expect(read(schema, planned, (complaint) => new Error(complaint))).toEqual(planned);
-  expect(search(LOCK).schedules).toEqual(result.schedules);
+  expect(search(LOCK, { faults: CATEGORIES }).schedules).toEqual(result.schedules);
 });
 
 test.each(CATEGORIES)("--faults %s injects that fault in every run, and no other", (category) => {
@@ -202,4 +203,38 @@ test("clients are counted as contending with each other only if they use the sam
   log.add("client2", reply("exists /client1"), 0, 0);
   expect(shareNodes({ steps: log.steps, end: 0 }, ["client1", "client2"])).toBe(true);
   expect(shareNodes({ steps: log.steps, end: 0 }, ["client1"])).toBe(false);
+});
+
+/** Each row is a client, a request, the time of its reply, and whether the client then has a watch. */
+function schedulesOfCopies(rows, faults: readonly Category[], seed = 1) {
+  const log = new StepLog(["client1", "client2"]);
+  for (const [client, request, at, isWatching] of rows) log.add(client, reply(request), at, 0, isWatching);
+  const recording = { steps: log.steps, end: rows.at(-1)[2] };
+  const baseline = { schedule: { ...DEFAULTS, seed, clients: 2, faults: [] }, struck: [], recording };
+  const placer = new Placer(baseline, 2, { runs: 20, span: Infinity, faults });
+  return Array.from({ length: 20 }, (_, i) => placer.next(seed + i));
+}
+
+test.each([1, 2, 3])("whichever copy waits on a watch loses its session there, among many points (seed %i)", (seed) => {
+  const prng = new Prng(seed);
+  const work = Array.from({ length: 150 }, (_, i) => ["client1", `create /${letters(prng, "ghijklm")}`, 1 + i]);
+  const rows = [["client2", "exists /lock", 0, true], ...work, ["client2", "exists /lock", 160]];
+  const all = schedulesOfCopies(rows, DEFAULT_CATEGORIES, seed).flatMap(({ faults }) => faults);
+  const when = { says: "exists /lock:", to: "copy", nth: 1 };
+  expect(all).toContainEqual({ when, delay: 80, fault: { kind: "expire", host: "copy" } });
+  const clients = ["client1", "client2"];
+  const schema = plannedSchema({ servers: ["server1"], clients, processes: clients });
+  const parse = (planned) => read(schema, planned, (complaint) => new Error(complaint));
+  expect(all.map(parse)).toEqual(all);
+  expect(() => parse({ when: { at: 0 }, fault: { kind: "expire", host: "copy" } })).toThrow('not "copy"');
+});
+
+test("a trigger has a copy's name only if every copy gets such a reply", () => {
+  const rows = [
+    ["client1", "create /in/client1", 0],
+    ["client2", "create /in/client2", 1],
+    ["client1", "create /by/client1", 2],
+  ];
+  const texts = schedulesOfCopies(rows, ["lost-reply"]).flatMap(({ faults }) => faults.map(({ when }) => when.says));
+  expect(new Set(texts)).toEqual(new Set(["create /in/client1:", "create /in/client2:", "create /by/"]));
 });
