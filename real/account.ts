@@ -33,7 +33,7 @@ export interface Stay {
 }
 
 export interface SectionAccount extends Omit<Stay, "sessions" | "isExcused"> {
-  /** `cut off`: a fault has disconnected the holder until its session expired, and the holder has left before that. */
+  /** `cut off`: a fault has disconnected the holder for longer than its session, and the holder has left in time. */
   readonly outcome: "undisturbed" | "disturbed" | "cut off" | "outlived its session";
 }
 
@@ -43,7 +43,7 @@ export interface RealAccount {
   readonly sections: readonly SectionAccount[];
 }
 
-export interface Facts extends FaultFacts, ServerFacts, Pick<SessionLog, "sessions" | "delays"> {
+export interface Facts extends FaultFacts, ServerFacts, Pick<SessionLog, "sessions" | "delays" | "drops"> {
   readonly stays: readonly Stay[];
 }
 
@@ -74,7 +74,11 @@ export function accountOf(facts: Facts): RealAccount {
   for (const [id, session] of facts.sessions) {
     const [{ client, timeout, closedAt = Infinity }, at] = [session, facts.closed.get(id) ?? Infinity];
     if (closedAt <= at) continue;
-    const cause = causeAmong(during(at - EXPIRED_WITHIN * timeout, at), client);
+    // An election restarts the timeout, so `expire` can take any time.
+    const kept = during(session.heard.at(-1)!, at).findLast(
+      ({ fault }) => fault.kind === "expire" && fault.host === client,
+    );
+    const cause = kept?.position ?? causeAmong(during(at - EXPIRED_WITHIN * timeout, at), client);
     expiries.set(id, {
       kind: "expiry",
       at,
@@ -82,11 +86,15 @@ export function accountOf(facts: Facts): RealAccount {
       cause: cause ?? (wasKeptAlive(session, at) ? null : "client"),
     });
   }
+  // A mere delay must not excuse a failure, unless a connection or the run has ended with it.
+  const hasMattered = (from: Millis, to: Millis): boolean =>
+    [...facts.drops, facts.calmAt].some((at) => at >= from && at <= to + silenceLimit);
+  const losses = facts.losses.filter(({ kind, at }) => kind === "election" || hasMattered(at - REPORTED_WITHIN, at));
   const incidents: Incident[] = [
-    ...facts.losses.map((loss) => ({ ...loss, cause: causeAmong(during(loss.at - silenceLimit, loss.at)) })),
+    ...losses.map((loss) => ({ ...loss, cause: causeAmong(during(loss.at - silenceLimit, loss.at)) })),
     ...expiries.values(),
   ];
-  for (const { at, server, client } of facts.delays) {
+  for (const { at, server, client } of facts.delays.filter((one) => hasMattered(one.at, one.until))) {
     if (server === undefined) incidents.push({ kind: "lateness", at, host: null, cause: null });
     // Under a fault, requests wait as a matter of course.
     else if (causeAmong(during(at - silenceLimit, at + silenceLimit / 2), client) === null)
@@ -98,8 +106,11 @@ export function accountOf(facts: Facts): RealAccount {
     const [own, ends] = [during(stay.at, left), sessions.map((id) => expiries.get(id))];
     const isLost = ends.length > 0 && !isExcused && ends.every((end) => end !== undefined);
     if (isLost && ends.every(({ at }) => at < left)) return { ...stay, outcome: "outlived its session" };
-    const cuts = own.filter(({ fault, isOfServers }) => !isOfServers && ["expire", "partition"].includes(fault.kind));
-    if (isLost && cuts.some(({ position }) => position === ends[0]!.cause)) return { ...stay, outcome: "cut off" };
+    const timeout = facts.sessions.get(sessions[0]!)?.timeout ?? Infinity;
+    const cutsOff = ({ fault }: Span): boolean =>
+      hostsIn(fault).includes(stay.client) &&
+      (fault.kind === "expire" || (fault.kind === "partition" && fault.lasts > timeout));
+    if (!isExcused && own.some(cutsOff)) return { ...stay, outcome: "cut off" };
     return { ...stay, outcome: own.length > 0 ? "disturbed" : "undisturbed" };
   });
   return { faults: faultAccountsOf(facts), incidents: incidents.sort((a, b) => a.at - b.at), sections };
@@ -116,7 +127,7 @@ export function describeIncident({ kind, at, host, cause }: Incident): string {
     dropout: `${host} stopped serving`,
     expiry: `a session of ${host} expired${cause === "client" ? ", because that client had stopped sending" : ""}`,
     silence: `${host} stopped answering`,
-    lateness: "the proxy stopped running",
+    lateness: "the proxy was held up",
   }[kind];
   return `at ${Math.round(at)} ms, ${what}`;
 }

@@ -13,7 +13,7 @@ export function accountOfScenario(
   scenario: Scenario,
   { events, began }: RealEnsemble,
   strikes: FaultFacts["strikes"],
-  { sessions, delays }: SessionLog,
+  { sessions, delays, drops }: SessionLog,
   slower: number,
 ): RealAccount {
   const faults = scenario.faults.map((entry, i) => ({
@@ -22,7 +22,16 @@ export function accountOfScenario(
     ...("at" in entry.when && { due: entry.when.at }),
   }));
   const servers = serverFactsOf(scenario, events.outline, began);
-  const account = accountOf({ ...servers, faults, strikes, calmAt: scenario.calmAt, sessions, delays, stays: [] });
+  const account = accountOf({
+    ...servers,
+    faults,
+    strikes,
+    calmAt: scenario.calmAt,
+    sessions,
+    delays,
+    drops,
+    stays: [],
+  });
   return {
     ...account,
     faults: account.faults.map((one) => ({

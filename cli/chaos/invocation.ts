@@ -96,12 +96,12 @@ export class Invocation {
     if (verbose) for (const [client, output] of outputs) console.log([`  ${client}:`, ...tailOf(output)].join("\n"));
   }
 
-  #onStall(name: string, outcome: Outcome, stall: string, isFirst: boolean): string | undefined {
+  #onStall(name: string, outcome: Outcome, stall: string, isFirst: boolean): string {
     console.log(`${name} does not count: ${stall}, with no fault to explain it. Then ${outcome.failure!.what}.`);
-    if (!isFirst) return undefined;
     mkdirSync(this.#choices.out, { recursive: true });
     const directory = mkdtempSync(path.join(this.#choices.out, `stalled-seed-${outcome.schedule.seed}-`));
     saveRun(directory, outcome, pageOf);
+    if (isFirst) for (const line of describeFailure(outcome, directory).details) console.log(line);
     console.log(`  This attempt is saved in ${directory}`);
     return directory;
   }
@@ -135,7 +135,7 @@ export class Invocation {
       const shrunk = describeFailure(saved.outcome, saved.directory);
       console.log([`\nAfter shrinking, ${shrunk.invariant}: ${shrunk.what}`, ...shrunk.details].join("\n"));
       console.log(
-        `Compare this with the output above: it may be another bug. The first failure is in ${saved.firstDirectory}\n`,
+        `If that is another bug than above, this repeats the first failure: ${this.#replay(saved.firstDirectory)}\n`,
       );
     }
     this.#printSaved(saved, isBaseline);
@@ -159,16 +159,16 @@ export class Invocation {
     if (failure!.kept.files.size > 0)
       console.log(`Kept:     ${plural(failure!.kept.files.size, "file")} of the failing run, in ${saved.directory}`);
     console.log(
-      `Timeline: ${saved.file("timeline.txt")}\nRun page: ${saved.file("run.html")}\nReplay:   ${this.#replay(saved)}`,
+      `Timeline: ${saved.file("timeline.txt")}\nRun page: ${saved.file("run.html")}\nReplay:   ${this.#replay(saved.directory)}`,
     );
   }
 
-  #replay(saved: SavedFailure): string {
+  #replay(directory: string): string {
     const { command, ...options } = this.#workload;
     const flags = Object.entries(options).flatMap(([name, values]) =>
       [values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
     );
-    return `npx vivarium chaos ${["--schedule", saved.file("schedule.json"), ...flags, "--", ...command].map(quoted).join(" ")}`;
+    return `npx vivarium chaos ${["--schedule", path.join(directory, "schedule.json"), ...flags, "--", ...command].map(quoted).join(" ")}`;
   }
 
   #report(error?: string): void {
@@ -178,7 +178,7 @@ export class Invocation {
       ...describeFailure(saved.outcome, saved.directory),
       first: describeFailure(saved.first, saved.firstDirectory),
       withoutFaults: this.#campaign.failed!.isBaseline,
-      replay: this.#replay(saved),
+      replay: this.#replay(saved.directory),
       ...(this.#reproduced && { reproduced: this.#reproduced }),
     };
     const warnings = writeReport(this.#choices.out, {

@@ -46,8 +46,8 @@ export interface Summary {
   readonly accounts: readonly (RealAccount & { readonly run: string })[];
 }
 
-/** Told of an attempt that has failed after a stall. For the first attempt of a run, it returns where it has saved that. */
-type OnStall = (name: string, outcome: Outcome, stall: string, isFirst: boolean) => string | undefined;
+/** Told of an attempt that has failed after a stall. It returns where it has saved that. */
+type OnStall = (name: string, outcome: Outcome, stall: string, isFirst: boolean) => string;
 
 /** The report is rewritten after each run, so it has only so many runs, and so many incidents and sections of each. */
 const REPORTED_MAX = 100;
@@ -77,7 +77,7 @@ export class Campaign {
     this.#workload = workload;
     this.#given = given;
     this.#search = search;
-    this.#untested = new Untested(given);
+    this.#untested = new Untested(given, "faults" in given ? [] : search.faults);
   }
 
   async *runs(signal: AbortSignal, onStall: OnStall): AsyncGenerator<Ran> {

@@ -178,7 +178,7 @@ export function kindOf({ op, path }: Step, withPath: boolean): string {
   return withPath && path !== "" ? `${what} ${printable(withWildcards(path))}` : what;
 }
 
-function withWildcards(path: string): string {
+export function withWildcards(path: string): string {
   return path.replace(VARIABLE, "*").replace(/\d+/g, "*");
 }
 

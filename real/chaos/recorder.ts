@@ -32,7 +32,7 @@ export class Recorder {
   /** Until now. */
   facts({ stays }: Sections, withoutEffect: ReadonlySet<Struck>): RunFacts {
     const { ensemble, now } = this.#injector;
-    const { sessions, delays } = this.#log;
+    const { sessions, delays, drops } = this.#log;
     this.#log.poll();
     const faults: (Planned | Struck)[] = [...this.#schedule.faults];
     const strikes = this.struck.map((one) => {
@@ -42,7 +42,7 @@ export class Recorder {
       return [index < 0 ? faults.push(one) - 1 : index, { ...one, hadEffect: !withoutEffect.has(one) }] as const;
     });
     const servers = serverFactsOf(this.#scenario, ensemble.events.outline, ensemble.began);
-    return { ...servers, faults, strikes: new Map(strikes), calmAt: now, sessions, delays, stays };
+    return { ...servers, faults, strikes: new Map(strikes), calmAt: now, sessions, delays, drops, stays };
   }
 
   stop(): void {

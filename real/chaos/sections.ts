@@ -36,9 +36,9 @@ export class Sections {
     this.#grace = grace;
   }
 
-  /** Those that go on count until now. */
+  /** In the order of their entries. Those that go on count until now. */
   get stays(): Stay[] {
-    return [...this.#ended, ...this.inside.map((one) => this.#stayOf(one))];
+    return [...this.#ended, ...this.inside.map((one) => this.#stayOf(one))].sort((a, b) => a.at - b.at);
   }
 
   enter(entry: Entry): Overlap | undefined {

@@ -1,6 +1,7 @@
 /** Reads the accounts of a campaign's runs, and says which bugs they could not have found. */
 import type { Millis } from "../../core/actor.ts";
-import type { SectionAccount } from "../account.ts";
+import type { Category } from "./faults.ts";
+import { withWildcards } from "./points.ts";
 import type { Outcome } from "./run.ts";
 import type { Settings } from "./schedule.ts";
 
@@ -8,32 +9,47 @@ import type { Settings } from "./schedule.ts";
 const LONG_ENOUGH = 1.4;
 const SECTIONS_NAMED = 3;
 
+/** Stays differ in length, so a stay under a fault is compared with the one that has its place in other runs. */
 interface Section {
   readonly name: string;
-  readonly outcomes: Set<SectionAccount["outcome"]>;
-  /** Of the stays that no fault has disturbed. */
-  longest: Millis;
+  /** By place: the longest stay that no fault has disturbed. */
+  readonly lengths: Map<number, Millis>;
+  /** The places at which a holder was cut off. */
+  readonly cutOff: Set<number>;
+  wasOutlived: boolean;
 }
+type Finding = "stale" | "tested" | "short" | "spared" | "unknown";
 
 export class Untested {
   readonly #settings: Settings;
+  readonly #placed: readonly Category[];
   /** Names that differ only in their numbers belong to the same code. */
   readonly #sections = new Map<string, Section>();
   #wasKilled = false;
   #wasBackInTime = false;
   #wasDownAtStart = false;
 
-  constructor(settings: Settings) {
+  constructor(settings: Settings, placed: readonly Category[] = []) {
+    this.#placed = placed;
     this.#settings = settings;
   }
 
   add({ account, faults, outputs, sessions }: Outcome): void {
+    const places = new Map<string, number>();
     for (const { section: name, outcome, lasted } of account.sections) {
-      const key = name.replaceAll(/\d+/g, "*");
-      const section = this.#sections.get(key) ?? { name, outcomes: new Set(), longest: 0 };
+      const key = withWildcards(name);
+      const section: Section = this.#sections.get(key) ?? {
+        name,
+        lengths: new Map(),
+        cutOff: new Set(),
+        wasOutlived: false,
+      };
+      const place = places.get(key) ?? 0;
       this.#sections.set(key, section);
-      section.outcomes.add(outcome);
-      if (outcome === "undisturbed") section.longest = Math.max(section.longest, lasted);
+      places.set(key, place + 1);
+      section.wasOutlived ||= outcome === "outlived its session";
+      if (outcome === "cut off") section.cutOff.add(place);
+      if (outcome === "undisturbed") section.lengths.set(place, Math.max(lasted, section.lengths.get(place) ?? 0));
     }
     const crashes = account.faults.filter(({ index }) => faults[index]!.fault.kind === "crash");
     const opened = Array.from(sessions.values(), ({ client, heard }) => ({ client, at: heard[0]! }));
@@ -51,33 +67,52 @@ export class Untested {
 
   *warnings(): Iterable<string> {
     const { sessionTimeout } = this.#settings;
-    const all = [...this.#sections.values()];
-    const stale = all.filter(({ outcomes }) => outcomes.has("outlived its session"));
-    const short = all.filter((one) => !stale.includes(one) && one.longest < LONG_ENOUGH * sessionTimeout);
-    const spared = all.filter((one) => !stale.includes(one) && !short.includes(one) && !one.outcomes.has("cut off"));
+    const [stale, short, spared] = [this.#with("stale"), this.#with("short"), this.#with("spared")];
     const untested = (some: readonly Section[]): string =>
       `no holder of ${namesOf(some)} outlived its session, so a holder that ignores an expiry would pass too.`;
     if (stale.length > 0)
       yield `a holder stayed in ${namesOf(stale)} after its session had expired, and passed only because too few others entered meanwhile. Let more clients wait for the lock, and keep a holder inside for at least ${2 * sessionTimeout} ms.`;
-    const longest = short.reduce((most, one) => Math.max(most, one.longest), 0);
     if (short.length > 0)
-      yield `${untested(short)}${longest > 0 ? ` Without a fault, a holder stayed for at most ${longest} ms.` : ""} Let the work in the section take ${2 * sessionTimeout} ms in this test.`;
+      yield `${untested(short)} Without a fault, a holder left after ${lengthOf(short[0]!)} ms. In this test, let each holder work for ${2 * sessionTimeout} ms.`;
     if (this.#wasKilled && !this.#wasBackInTime)
       yield "no killed command connected again before its old session had expired. Raise --session-timeout above the time that it needs to start.";
-    if (spared.length > 0) yield `${untested(spared)} ${toTry("expire,partition")}`;
+    if (spared.length > 0) yield `${untested(spared)} ${this.#toTry("expire", "partition")}`;
   }
 
   /** Unlike a warning, a note is to be expected with the default options. */
   *notes(): Iterable<string> {
     if (this.#sections.size === 0 && this.#settings.clients > 1)
       yield "mutual exclusion was not checked. If the command takes a lock, report that with /enter and /leave: see docs/chaos.md.";
-    if (!this.#wasKilled) yield `no command was killed and restarted while its session lived on. ${toTry("crash")}`;
-    if (!this.#wasDownAtStart) yield `the servers were never down when the command started. ${toTry("down-at-start")}`;
+    const unknown = this.#with("unknown");
+    if (unknown.length > 0)
+      yield `no holder of ${namesOf(unknown)} outlived its session. That shows its handling of an expiry only if its work would have taken ${2 * this.#settings.sessionTimeout} ms.`;
+    if (!this.#wasKilled)
+      yield `no command was killed and restarted while its session lived on. ${this.#toTry("crash")}`;
+    if (!this.#wasDownAtStart)
+      yield `the servers were never down when the command started. ${this.#toTry("down-at-start")}`;
+  }
+
+  #with(finding: Finding): Section[] {
+    return [...this.#sections.values()].filter((one) => this.#findingOf(one) === finding);
+  }
+
+  #findingOf(section: Section): Finding {
+    const length = lengthOf(section);
+    if (section.wasOutlived) return "stale";
+    if (length !== undefined && length < LONG_ENOUGH * this.#settings.sessionTimeout) return "short";
+    return section.cutOff.size === 0 ? "spared" : length === undefined ? "unknown" : "tested";
+  }
+
+  #toTry(...faults: readonly Category[]): string {
+    const isPlaced = faults.some((one) => this.#placed.includes(one));
+    return `To test that, ${isPlaced ? "raise --runs" : `run another campaign with --faults ${faults.join()}`}.`;
   }
 }
 
-function toTry(faults: string): string {
-  return `To test that, run another campaign with --faults ${faults}.`;
+/** The longest undisturbed stay, among the places at which a holder was cut off if there are any. */
+function lengthOf({ lengths, cutOff }: Section): Millis | undefined {
+  const known = [...lengths].flatMap(([place, length]) => (cutOff.size === 0 || cutOff.has(place) ? length : []));
+  return known.length === 0 ? undefined : known.reduce((a, b) => Math.max(a, b));
 }
 
 function namesOf(sections: readonly Section[]): string {

@@ -16,10 +16,17 @@ export interface SessionFacts {
 }
 
 /** From `at` on, `server` has not answered `client`. Without both, this process has not run. */
-export interface Delay {
+interface Delay {
   readonly at: Millis;
+  until: Millis;
   readonly server?: string;
   readonly client?: string;
+}
+
+interface Connection {
+  session?: SessionFacts;
+  /** Since the first request after the latest reply. */
+  wait?: Delay;
 }
 
 /** Of the session timeout. Libraries give a connection up when a ping has had no reply for a third of it. */
@@ -30,11 +37,13 @@ const HEARD_PER_TIMEOUT = 20;
 export class SessionLog {
   readonly sessions: Map<bigint, SessionFacts> = new Map();
   readonly delays: Delay[] = [];
+  /** When a connection has ended before its session was closed. */
+  readonly drops: Millis[] = [];
   readonly #network: Tappable;
   readonly #now: () => Millis;
   readonly #patience: Millis;
-  /** By the client's end of a connection. Infinity once the wait is in `delays`. */
-  readonly #waitingSince = new WeakMap<TappedEnd, Millis>();
+  /** By the client's end of a connection. */
+  readonly #connections = new Map<TappedEnd, Connection>();
   readonly #untap: () => void;
   readonly #timer: NodeJS.Timeout;
   #polledAt: Millis;
@@ -51,22 +60,26 @@ export class SessionLog {
       const clientEnd = isInitiator(side) ? side : side.peer!;
       if (!decoders.has(clientEnd)) decoders.set(clientEnd, this.#decoderFor(clientEnd));
       if (clientEnd === side) return decoders.get(clientEnd)!.sent(bytes.subarray(start, end));
-      this.#waitingSince.delete(clientEnd);
+      delete this.#connections.get(clientEnd)?.wait;
       decoders.get(clientEnd)!.received(bytes.subarray(start, end));
     });
     this.#timer = setInterval(() => this.poll(), POLL_MS).unref();
   }
 
-  /** Brings `delays` up to date. */
+  /** Brings `delays` and `drops` up to date. */
   poll(): void {
     const [before, now] = [this.#polledAt, (this.#polledAt = this.#now())];
     // The replies may have arrived, and not have been read yet.
-    if (now - before > this.#patience) return void this.delays.push({ at: before });
-    for (const end of this.#network.standing()) {
-      const at = this.#waitingSince.get(end) ?? Infinity;
-      if (now - at < this.#patience) continue;
-      this.delays.push({ at, server: end.peer!.host.name, client: end.host.name });
-      this.#waitingSince.set(end, Infinity);
+    if (now - before > this.#patience) return void this.delays.push({ at: before, until: now });
+    const standing = new Set(this.#network.standing());
+    for (const [end, { wait, session }] of this.#connections) {
+      if (!standing.has(end)) {
+        this.#connections.delete(end);
+        if (session?.closedAt === undefined) this.drops.push(now);
+      } else if (wait !== undefined && now - wait.at >= this.#patience) {
+        if (wait.until === wait.at) this.delays.push(wait);
+        wait.until = now;
+      }
     }
   }
 
@@ -76,26 +89,28 @@ export class SessionLog {
   }
 
   #decoderFor(end: TappedEnd): ClientDecoder {
-    let session: SessionFacts | undefined;
-    const hear = (): void => {
-      const now = this.#now();
-      if (!this.#waitingSince.has(end)) this.#waitingSince.set(end, now);
-      if (session && now - session.heard.at(-1)! > session.timeout / HEARD_PER_TIMEOUT) session.heard.push(now);
+    const [client, server] = [end.host.name, end.peer!.host.name];
+    const own: Connection = {};
+    this.#connections.set(end, own);
+    const wait = (at: Millis): void => void (own.wait ??= { at, until: at, server, client });
+    const hear = ({ heard, timeout }: SessionFacts): void => {
+      if (this.#now() - (heard.at(-1) ?? -Infinity) > timeout / HEARD_PER_TIMEOUT) heard.push(this.#now());
     };
-    const close = (): void => void (session && (session.closedAt ??= this.#now()));
+    const close = (): void => void (own.session && (own.session.closedAt ??= this.#now()));
     return new ClientDecoder({
-      connectRequest: ({ sessionId }) => {
-        session = this.sessions.get(sessionId);
-        hear();
-      },
+      connectRequest: () => wait(this.#now()),
+      // A handshake that is refused keeps no session alive.
       connectResponse: ({ sessionId, timeOut: timeout }) => {
-        if (timeout <= 0 || session !== undefined) return;
-        session = { client: end.host.name, timeout, heard: [this.#now()] };
-        this.sessions.set(sessionId, session);
+        if (timeout <= 0) return;
+        own.session = this.sessions.get(sessionId) ?? { client, timeout, heard: [] };
+        this.sessions.set(sessionId, own.session);
+        hear(own.session);
       },
       request: ({ type }) => {
-        // A server answers nothing after the end of a session.
-        if (session?.closedAt === undefined) hear();
+        // A server answers nothing outside a session.
+        if (own.session === undefined || own.session.closedAt !== undefined) return;
+        wait(this.#now());
+        hear(own.session);
         if (type === OpCode.closeSession) close();
       },
       reply: ({ err }) => {

@@ -3,6 +3,7 @@ import { accountOf } from "../../real/account.ts";
 import { withoutStall } from "../../real/chaos/attempts.ts";
 import { DEFAULTS } from "../../real/chaos/schedule.ts";
 import { Untested } from "../../real/chaos/untested.ts";
+import { SessionLog } from "../../real/observe/session-log.ts";
 
 const servers = ["server1", "server2", "server3"];
 const CUT = { kind: "cut", from: "client1", to: "server1", how: "reset" };
@@ -23,13 +24,14 @@ function run(fault, { heard = [0], closedAt, expiredAt, ...more }) {
     healthy: [{ from: 0, to: Infinity }],
     losses: [],
     delays: [],
+    drops: [],
     stays: [],
     ...more,
   };
   return { ...facts, account: accountOf(facts), outputs: new Map([["client1", ""]]), schedule: DEFAULTS };
 }
 const election = (at) => ({ losses: [{ kind: "election", at, host: "server3" }] });
-const SILENCE = { delays: [{ at: 1100, server: "server1", client: "client1" }] };
+const SILENCE = { drops: [2500], delays: [{ at: 1100, until: 2400, server: "server1", client: "client1" }] };
 const SLOW_RESTART = {
   healthy: [
     { from: 0, to: 1010 },
@@ -52,7 +54,9 @@ test.each([
   ["a closed session", undefined, { expiredAt: 3000, closedAt: 2990 }, []],
   ["a silent server", CUT, SILENCE, [null]],
   ["silence behind a partition", apart("client1"), SILENCE, []],
-  ["a late proxy", KILL, { delays: [{ at: 1000 }] }, [null]],
+  ["a late proxy, just before the run ends", KILL, { delays: [{ at: 1000, until: 1700 }], calmAt: 1800 }, [null]],
+  ["a delay that ends no connection", undefined, { ...SILENCE, drops: [500, 9000] }, []],
+  ["an expiry that takes long", EXPIRE, { expiredAt: 9000 }, [0]],
 ])("the cause of %s", (_, fault, facts, causes) => {
   expect(run(fault, facts).account.incidents.map(({ cause }) => cause)).toEqual(causes);
 });
@@ -60,16 +64,22 @@ test.each([
 const stay = (lasted, more?) => ({ client: "client1", section: "s", at: 1000, lasted, sessions: [1n], ...more });
 
 test.each([
-  ["a short section", 200, EXPIRE, stay(200), /at most 200 ms.*take 4000 ms/],
+  ["a short section", 200, EXPIRE, stay(200), /after 200 ms.*for 4000 ms/],
   [
     "a short section in a pause",
     200,
     { kind: "pause", host: "client1", lasts: 3000 },
     stay(3100, { isExcused: true }),
-    /take 4000/,
+    /for 4000/,
   ],
   ["a long section that its holder leaves in time", 4000, EXPIRE, stay(10), /^$/],
-  ["a long section while an earlier session expires", 4000, EXPIRE, stay(4000, { sessions: [2n] }), /--faults expire/],
+  [
+    "a long section while an earlier session expires",
+    4000,
+    EXPIRE,
+    stay(4000, { at: 1500, sessions: [2n] }),
+    /--faults expire/,
+  ],
   ["a holder that stays without a rival", 4000, EXPIRE, stay(4000), /after its session had expired/],
   ["a command that restarts too late", 4000, { ...KILL, host: "client1" }, stay(1), /Raise --session-timeout/],
 ])("the warning for %s", (_, usual, fault, faulted, warning) => {
@@ -77,6 +87,31 @@ test.each([
   untested.add(run(undefined, { stays: [stay(usual)] }));
   untested.add(run(fault, { stays: [faulted], expiredAt: 3000 }));
   expect([...untested.warnings()].join()).toMatch(warning);
+});
+
+test("a long stay does not vouch for a short one that was cut off, and a replay alone gets only a note", () => {
+  const untested = new Untested(DEFAULTS);
+  untested.add(run(EXPIRE, { stays: [stay(100)] }));
+  expect([[...untested.warnings()], [...untested.notes()][0]]).toEqual([[], expect.stringContaining("only if")]);
+  untested.add(run(undefined, { stays: [stay(100), stay(4000, { at: 2000 })] }));
+  expect([...untested.warnings()].join()).toContain("left after 100 ms");
+});
+
+test("only a handshake that succeeds counts as keeping a session alive", () => {
+  let [now, tap] = [0, undefined];
+  const log = new SessionLog({ overhear: (given) => ((tap = given), () => {}) }, () => now, 2000);
+  log.stop();
+  for (const timeout of [2000, 0, 2000]) {
+    const near = { host: { name: "client1" }, to: "server1:2181" };
+    near.peer = { host: { name: "server1" }, to: near.to, peer: near };
+    const [request, response] = [Buffer.alloc(32), Buffer.alloc(24)];
+    [request[3], request[27], response[3], response[19]] = [28, 1, 20, 1];
+    response.writeInt32BE(timeout, 8);
+    tap(near, "server1", request, 0, 32);
+    tap(near.peer, "client1", response, 0, 24);
+    now += 500;
+  }
+  expect(log.sessions.get(1n).heard).toEqual([0, 1000]);
 });
 
 test("a failure after a stall is repeated, unless it is an overlap, and lasting stalls give no verdict", async () => {

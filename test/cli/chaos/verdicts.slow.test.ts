@@ -54,7 +54,7 @@ test.concurrent("chaos: a pass warns of a short section, and its remedy finds th
   const common = "--clients 2 --session-timeout 4000";
   const output = await invoke(t, flags(`${common} --faults expire --runs 1`), holder(200)).ends(0);
   expect(output).toMatch(/Note: .*--faults crash.\nNote: .*--faults down-at-start.\n$/);
-  const [, ms] = /Warning: no holder of "report" outlived its session.* take (\d+) ms/.exec(output)!;
+  const [, ms] = /Warning: no holder of "report" outlived its session.* work for (\d+) ms/.exec(output)!;
   expect(await invoke(t, flags(common), holder(ms), [expire]).ends(1)).toContain('are both in "report"');
 });
 
