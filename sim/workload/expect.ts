@@ -25,9 +25,12 @@ export function hasExpectation(act: Act): boolean {
   return (expect ?? within ?? notWithin) !== undefined && isRequest(act);
 }
 
+/** A step that allows a reply too goes on in the new session, because later steps may rely on its effect. */
 export function expectsExpiry(act: Act): boolean {
   const { expect } = act as Step;
-  return expect !== undefined && isRequest(act) && [expect].flat().includes("SESSIONEXPIRED");
+  if (expect === undefined || !isRequest(act)) return false;
+  const replies = [expect].flat().filter((one) => one !== "CONNECTIONLOSS");
+  return replies.length > 0 && replies.every((one) => one === "SESSIONEXPIRED");
 }
 
 /** The result of a call that the client itself rejects, because its session has expired. */

@@ -59,6 +59,14 @@ describe.each([{}, { readOnly: true }, { library: true }, { library: true, retry
       expect(run([{ ...WORK, at: 600, within: 100 }], [pause(2000)])).toContain("within 100 ms");
     });
 
+    test("in a list with OK, it lets the step run in the new session", () => {
+      const steps = [
+        { ...WORK, at: 2800, expect: ["OK", "SESSIONEXPIRED"] },
+        { ...ABSENT, expect: "OK" },
+      ];
+      expect(run(steps, [pause(2000)])).toBe("passes");
+    });
+
     test("holds after a partition", () => {
       const partition = at(500, { kind: "partition", groups: [["client1"], ["servers"]], lasts: 2000 });
       expect(run([{ ...WORK, at: 1600 }, ABSENT], [partition])).toBe("passes");
