@@ -43,7 +43,7 @@ const REPORT: ChaosReport = {
 };
 
 test("a chaos campaign that has not finished is reported as an error in junit.xml", () => {
-  expect(junitOf(REPORT)).toMatch(/tests="1" failures="0" time[^]*"2 runs passed"/);
+  expect(junitOf(REPORT)).toMatch(/tests="1" failures="0" errors="0" time[^]*"2 runs passed"/);
   expect(junitOf({ ...REPORT, finished: false, error: '"<a>\0"' })).toMatch(
     /errors="1"[^]*<error .*message="&quot;&lt;a&gt;\ufffd&quot;"/,
   );
