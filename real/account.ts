@@ -94,7 +94,9 @@ export function accountOf(facts: Facts): RealAccount {
     ...losses.map((loss) => ({ ...loss, cause: causeAmong(during(loss.at - silenceLimit, loss.at)) })),
     ...expiries.values(),
   ];
-  for (const { at, server, client } of facts.delays.filter((one) => hasMattered(one.at, one.until))) {
+  for (const { at, until, server, client, isShort } of facts.delays.filter((one) => hasMattered(one.at, one.until))) {
+    const isReset = ({ fault }: Span): boolean => fault.kind === "cut" && hostsIn(fault).includes(client!);
+    if (isShort && during(at, until).some(isReset)) continue;
     if (server === undefined) incidents.push({ kind: "lateness", at, host: null, cause: null });
     // Under a fault, requests wait as a matter of course.
     else if (causeAmong(during(at - silenceLimit, at + silenceLimit / 2), client) === null)
@@ -126,7 +128,7 @@ export function describeIncident({ kind, at, host, cause }: Incident): string {
     election: `the ensemble lost its leader, ${host}`,
     dropout: `${host} stopped serving`,
     expiry: `a session of ${host} expired${cause === "client" ? ", because that client had stopped sending" : ""}`,
-    silence: `${host} stopped answering`,
+    silence: `an answer of ${host} was overdue`,
     lateness: "the proxy was held up",
   }[kind];
   return `at ${Math.round(at)} ms, ${what}`;
@@ -157,7 +159,7 @@ export function hitsEnsemble(fault: ControlFault, servers: readonly string[]): b
 
 /** A reset or a small latency leaves a client time enough to keep its session. */
 function keepsAway(fault: ControlFault, client: string, silenceLimit: Millis): boolean {
-  const isMild = fault.kind === "slow" ? fault.by < silenceLimit / 4 : fault.kind === "cut" && fault.how === "reset";
+  const isMild = fault.kind === "slow" ? fault.by < silenceLimit / 10 : fault.kind === "cut" && fault.how === "reset";
   return !isMild && hostsIn(fault).includes(client);
 }
 

@@ -41,6 +41,10 @@ export class Connection {
     this.flow();
   }
 
+  get isNearOpen(): boolean {
+    return this.#near.readable;
+  }
+
   /** Proceeds as far as the current faults allow. */
   flow(): void {
     if (this.#far === undefined) return this.#dial();

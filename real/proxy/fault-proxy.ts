@@ -151,6 +151,11 @@ export class FaultProxy implements Network, Tappable {
     return [...this.#connections.values()].flatMap(({ near, far }) => [near, far]);
   }
 
+  /** The dialing ends that have not closed. A connection stands until its server has noticed that too. */
+  sending(): TappedEnd[] {
+    return [...this.#connections].flatMap(([connection, { near }]) => (connection.isNearOpen ? near : []));
+  }
+
   /** Closes the proxy's ports for an absent host, so that connections are refused as they would be without a proxy. */
   setPresent(host: string, present: boolean): void {
     if (present) this.#absent.delete(host);

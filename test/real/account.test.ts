@@ -3,7 +3,6 @@ import { accountOf } from "../../real/account.ts";
 import { withoutStall } from "../../real/chaos/attempts.ts";
 import { DEFAULTS } from "../../real/chaos/schedule.ts";
 import { Untested } from "../../real/chaos/untested.ts";
-import { SessionLog } from "../../real/observe/session-log.ts";
 
 const servers = ["server1", "server2", "server3"];
 const CUT = { kind: "cut", from: "client1", to: "server1", how: "reset" };
@@ -53,6 +52,12 @@ test.each([
   ["the expiry of a client that has kept sending", CUT, { expiredAt: 3000, heard: [0, 1900] }, [null]],
   ["a closed session", undefined, { expiredAt: 3000, closedAt: 2990 }, []],
   ["a silent server", CUT, SILENCE, [null]],
+  [
+    "a short wait that a reset ends",
+    CUT,
+    { drops: [1010], delays: [{ ...SILENCE.delays[0], at: 600, until: 1010, isShort: true }] },
+    [],
+  ],
   ["silence behind a partition", apart("client1"), SILENCE, []],
   ["a late proxy, just before the run ends", KILL, { delays: [{ at: 1000, until: 1700 }], calmAt: 1800 }, [null]],
   ["a delay that ends no connection", undefined, { ...SILENCE, drops: [500, 9000] }, []],
@@ -95,23 +100,6 @@ test("a long stay does not vouch for a short one that was cut off, and a replay 
   expect([[...untested.warnings()], [...untested.notes()][0]]).toEqual([[], expect.stringContaining("only if")]);
   untested.add(run(undefined, { stays: [stay(100), stay(4000, { at: 2000 })] }));
   expect([...untested.warnings()].join()).toContain("left after 100 ms");
-});
-
-test("only a handshake that succeeds counts as keeping a session alive", () => {
-  let [now, tap] = [0, undefined];
-  const log = new SessionLog({ overhear: (given) => ((tap = given), () => {}) }, () => now, 2000);
-  log.stop();
-  for (const timeout of [2000, 0, 2000]) {
-    const near = { host: { name: "client1" }, to: "server1:2181" };
-    near.peer = { host: { name: "server1" }, to: near.to, peer: near };
-    const [request, response] = [Buffer.alloc(32), Buffer.alloc(24)];
-    [request[3], request[27], response[3], response[19]] = [28, 1, 20, 1];
-    response.writeInt32BE(timeout, 8);
-    tap(near, "server1", request, 0, 32);
-    tap(near.peer, "client1", response, 0, 24);
-    now += 500;
-  }
-  expect(log.sessions.get(1n).heard).toEqual([0, 1000]);
 });
 
 test("a failure after a stall is repeated, unless it is an overlap, and lasting stalls give no verdict", async () => {
