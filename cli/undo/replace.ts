@@ -12,17 +12,20 @@ type Write = (node: ExportedNode) => Promise<unknown>;
 /** The result repeats the writes that an ACL has forbidden, once that ACL is replaced. */
 export async function replaceData(run: Import): Promise<() => Promise<void>> {
   const { plan } = run;
-  const [withAcl, placeholders] = [new Set(plan.of("acl replace")), new Set(plan.of("data replace placeholder"))];
-  const write: Write = (node) => (placeholders.has(node) ? fill(run, node) : setData(run, node));
-  const denied: ExportedNode[] = [];
-  await replace(run, [...placeholders, ...plan.of("data replace", "displaced replace")], async (node) => {
-    if (placeholders.has(node) && withAcl.has(node) && plan.live.get(node)!.hasMoreReaders) await restrict(run, node);
-    return write(node).catch((error: unknown) => {
-      if (!isZooKeeperError(error, "NOAUTH") || !withAcl.has(node)) throw error;
-      denied.push(node);
+  const getsAcl = (node: ExportedNode): boolean => plan.choices.acls && plan.live.get(node)!.hasOtherAcl === true;
+  const denied = new Map<ExportedNode, Write>();
+  const attempt = (node: ExportedNode, write: Write): Promise<unknown> =>
+    write(node).catch((error: unknown) => {
+      if (!isZooKeeperError(error, "NOAUTH") || !getsAcl(node)) throw error;
+      denied.set(node, write);
     });
+  const [filling, overwriting]: [Write, Write] = [(node) => fill(run, node), (node) => setData(run, node)];
+  await replace(run, plan.of("data replace placeholder"), async (node) => {
+    if (getsAcl(node) && plan.live.get(node)!.hasMoreReaders) await restrict(run, node);
+    return attempt(node, filling);
   });
-  return () => replace(run, denied, write);
+  await replace(run, plan.of("data replace", "displaced replace"), (node) => attempt(node, overwriting));
+  return () => replace(run, [...denied.keys()], (node) => denied.get(node)!(node));
 }
 
 /** Also ends the provisional ACLs. */
