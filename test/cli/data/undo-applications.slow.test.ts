@@ -177,7 +177,15 @@ test.each(walks)(
 
     const words = [...printedImport(directory, "/apps", operator.session.id, directory), "-y"];
     await run("addauth", "digest", "ops:secret");
-    for (const writes of interruptions) await interrupted(shell, writes, () => run(...words)).then(goOn);
+    for (const writes of interruptions) {
+      // After a complete undo, the mistake's login may read no restricted node, so a repetition needs the application's.
+      if (!(await interrupted(shell, writes, () => run(...words)))) {
+        expect(shell.exitCode).toBe(0);
+        await run("addauth", ...LOGIN);
+        break;
+      }
+      await goOn();
+    }
     const before = await values();
     expect(await run(...words)).toMatchObject({ code: 0 });
     expect(await values()).toEqual(before);
