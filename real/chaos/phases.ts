@@ -193,7 +193,10 @@ export class Phases {
       (name) => this.#copies.includes(name) && !injector.sessions.connected.has(name),
     );
     if (client === undefined) return;
-    if (injector.struck.some(({ fault }) => fault.kind === "crash" && fault.host === "servers"))
+    const atStart = injector.struck.filter(
+      ({ when }) => when !== undefined && "says" in when && when.says === "connect",
+    );
+    if (atStart.some(({ fault }) => fault.kind === "crash" && fault.host === "servers"))
       return void this.warnings.push(`while the servers were down, ${client} exited with 0 and had never connected.`);
     const hosts = workload.port === undefined ? "" : ` (${injector.clients.get(client)})`;
     const complaint = `${client} never connected${failure ? ` (${failure.what})` : ""}. The command must open a session with its own connect string${hosts}, from ZOOKEEPER_HOSTS or from ${HOSTS_PLACEHOLDER} in an argument.`;
