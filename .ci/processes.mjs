@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { Mutex } from "../dist/recipes/index.js";
 import "../dist/testing/register.js";
-import { runOnce } from "../dist/testing/run.js";
+import { runOnce } from "../dist/testing/run/run.js";
 
 const SEEDS = 50;
 

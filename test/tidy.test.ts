@@ -75,6 +75,23 @@ const SIM_ROWS: readonly (readonly string[])[] = [
   ["explore"],
   ["api"],
 ];
+/** The same for the testing kit. */
+const TESTING_ROWS: readonly (readonly string[])[] = [
+  ["warnings"],
+  ["base"],
+  ["platform"],
+  ["syntax"],
+  ["runtime"],
+  ["runners", "backend", "faults", "process"],
+  ["state"],
+  ["findings", "triggers"],
+  ["world"],
+  ["run"],
+  ["properties", "report"],
+  ["search"],
+  ["simulate"],
+  ["for-all"],
+];
 const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */
 const PROMISES_ALLOWED =
@@ -115,12 +132,16 @@ test("the folders of core import only lower layers", () => {
   expect(wrong).toEqual([]);
 });
 
-test("the folders of sim import only lower layers, types included", () => {
+test.each([
+  ["sim", SIM_ROWS, ["index"]],
+  ["testing", TESTING_ROWS, ["index", "register", "fast-check"]],
+])("the folders of %s import only lower layers, types included", (top, rows, entries) => {
   const wrong: string[] = [];
-  for (const file of SOURCES.filter((name) => name.startsWith("sim/") && name !== "sim/index.ts")) {
-    const from = simLayer(file);
-    for (const target of resolvedImports(file).filter((name) => name.startsWith("sim/"))) {
-      const to = simLayer(target);
+  const isEntry = (file: string): boolean => entries.some((name) => file === `${top}/${name}.ts`);
+  for (const file of SOURCES.filter((name) => name.startsWith(`${top}/`) && !isEntry(name))) {
+    const from = layerOf(file, top, rows);
+    for (const target of resolvedImports(file).filter((name) => name.startsWith(`${top}/`))) {
+      const to = layerOf(target, top, rows);
       if (to.folder !== from.folder && to.row >= from.row) wrong.push(`${file} imports ${target}`);
     }
   }
@@ -298,11 +319,11 @@ function eagerImports(file: string): string[] {
   return resolvedImports(file, read(file).replace(/^(?:import|export) type\b[^;]*;|\bimport\(/gm, ""));
 }
 
-function simLayer(file: string): { folder: string; row: number } {
+function layerOf(file: string, top: string, rows: typeof SIM_ROWS): { folder: string; row: number } {
   // A listed subfolder comes before its parent.
-  const folder = SIM_ROWS.flat().find((name) => file.startsWith(`sim/${name}/`));
+  const folder = rows.flat().find((name) => file.startsWith(`${top}/${name}/`));
   expect(folder, `${file} is in a folder of the table`).toBeDefined();
-  return { folder: folder!, row: SIM_ROWS.findIndex((names) => names.includes(folder!)) };
+  return { folder: folder!, row: rows.findIndex((names) => names.includes(folder!)) };
 }
 
 /** `core/planted/zab.ts` and `core/planted/zab-learner.ts` count as files of `core/zab`. */

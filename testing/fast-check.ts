@@ -14,12 +14,13 @@ import type { ScheduledFault } from "../sim/faults/table.ts";
 import { pick } from "../sim/base/random.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
-import type { StepsOptions } from "./fast-check-steps.ts";
-import { steps, STEPS_OPTIONS } from "./fast-check-steps.ts";
-import { drawClientFaults, GENERATED } from "./faults.ts";
+import type { StepsOptions } from "./for-all/fast-check-steps.ts";
+import { steps, STEPS_OPTIONS } from "./for-all/fast-check-steps.ts";
+import { drawClientFaults, GENERATED } from "./faults/faults.ts";
 import { simplerThan } from "./report/shrink.ts";
-import { KINDS_BY_NAME } from "./search/point-faults.ts";
+import { KINDS_BY_NAME } from "./faults/point-faults.ts";
 import { knownOptions, warnOfUnknownOptions } from "../core/base/warnings.ts";
+import "./register.ts";
 
 export { forAll } from "./for-all/for-all.ts";
 export type { ForAllOptions } from "./for-all/parameters.ts";

@@ -11,20 +11,22 @@
  * });
  * ```
  */
-export type { ConnectOptions, Environment } from "./environment.ts";
-export { exclusive } from "./exclusive.ts";
-export type { Exclusive, ExclusiveOptions } from "./exclusive.ts";
-export { CLIENT_FAULTS } from "./faults.ts";
-export type { KnownFinding } from "./known.ts";
-export { always, converges, eventually, linearizable, never, noOrphans, sometimes } from "./properties.ts";
-export type { EventuallyOptions } from "./properties.ts";
-export { simulate } from "./simulate.ts";
-export type { SimulateOptions } from "./options.ts";
+import "./register.ts";
+
+export type { ConnectOptions, Environment } from "./process/environment.ts";
+export { exclusive } from "./properties/exclusive.ts";
+export type { Exclusive, ExclusiveOptions } from "./properties/exclusive.ts";
+export { CLIENT_FAULTS } from "./faults/faults.ts";
+export type { KnownFinding } from "./base/known.ts";
+export { always, converges, eventually, linearizable, never, noOrphans, sometimes } from "./properties/properties.ts";
+export type { EventuallyOptions } from "./properties/properties.ts";
+export { simulate } from "./simulate/simulate.ts";
+export type { SimulateOptions } from "./simulate/options.ts";
 export { SimulationError } from "./report/simulation-error.ts";
-export type { Main, ProcessOptions, SimulatedProcess } from "./simulated-process.ts";
-export type { NodeSeen } from "./tree.ts";
-export type { Violation } from "./violation.ts";
-export type { Summary } from "./coverage.ts";
-export type { PlannedFault } from "./faults.ts";
-export type { ArmOptions, World } from "./world.ts";
+export type { Main, ProcessOptions, SimulatedProcess } from "./process/simulated-process.ts";
+export type { NodeSeen } from "./base/tree.ts";
+export type { Violation } from "./base/violation.ts";
+export type { Summary } from "./simulate/coverage.ts";
+export type { PlannedFault } from "./faults/faults.ts";
+export type { ArmOptions, World } from "./world/world.ts";
 export type { ActiveWatch, OpenSession } from "./backend/backend.ts";

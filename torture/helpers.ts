@@ -4,7 +4,7 @@ import type { Environment, Exclusive, World } from "../testing/index.ts";
 import type { SessionOptions } from "./session.ts";
 import type { Cache, Held, Latch, Lock, Recipe } from "./recipes.ts";
 import { CACHE_CONVERGES } from "./properties.ts";
-import { converges } from "../testing/properties.ts";
+import { converges } from "../testing/properties/properties.ts";
 
 export const SESSION: Millis = 1000;
 

@@ -1,4 +1,4 @@
-import type { RunPlan } from "../testing/plan.ts";
+import type { RunPlan } from "../testing/state/plan.ts";
 import type { World } from "../testing/index.ts";
 import type { Adapter } from "./adapter.ts";
 

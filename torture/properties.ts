@@ -1,5 +1,5 @@
 /** The properties that the tests of client bugs check, each with its wording in reports and its stable id. */
-import type { Violation } from "../testing/violation.ts";
+import type { Violation } from "../testing/base/violation.ts";
 
 const WORDING = new Map<string, string>();
 

@@ -1,8 +1,8 @@
 /** Runs failure modes (known bugs of ZooKeeper client code, as simulated tests) over seeds. */
 import "../testing/register.ts";
 import { Recorder } from "../testing/report/recorder.ts";
-import { runOnce } from "../testing/run.ts";
-import type { Violation } from "../testing/violation.ts";
+import { runOnce } from "../testing/run/run.ts";
+import type { Violation } from "../testing/base/violation.ts";
 import type { Mode, ModeTest } from "./mode.ts";
 import { reworded } from "./properties.ts";
 

@@ -1,7 +1,7 @@
 /** Seeds on the command line: numbers, or text such as a commit hash. */
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
-import { toSeed } from "../../testing/seeds.ts";
+import { toSeed } from "../../testing/base/seeds.ts";
 import { whole } from "./integer.ts";
 
 export function seedUpTo(max: number = Infinity): (text: string) => number {

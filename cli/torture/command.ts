@@ -16,7 +16,7 @@ import { loadAdapter } from "./trial.ts";
 import { WorkerPool } from "../workers/pool.ts";
 import { seedUpTo } from "../options/seed.ts";
 import { whole } from "../options/integer.ts";
-import { wordingOf } from "../../testing/violation.ts";
+import { wordingOf } from "../../testing/base/violation.ts";
 import { reworded } from "../../torture/properties.ts";
 
 export interface TortureOptions extends Trials {

@@ -1,4 +1,4 @@
-/** The mutual-exclusion check, for simulated processes (testing/exclusive.ts) and external ones (real/chaos/sections.ts). */
+/** The mutual-exclusion check, for simulated processes (testing/properties/exclusive.ts) and external ones (real/chaos/sections.ts). */
 import type { Millis } from "../../core/actor.ts";
 
 export interface Inside {

@@ -15,7 +15,7 @@ import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import { treeAt, treeAtTime, treeBefore } from "../../core/storage/past/tree-at.ts";
 import { DiskTruth } from "../../sim/checkers/disk-truth.ts";
-import { runOnce } from "../../testing/run.ts";
+import { runOnce } from "../../testing/run/run.ts";
 import "../../testing/register.ts";
 import { CONTAINER, NaiveTree } from "../support/naive-tree.ts";
 import { sized } from "../support/size.ts";

@@ -4,7 +4,7 @@
  */
 import { afterAll, expect, vi } from "vitest";
 import { NetHost } from "../../net/host/host.ts";
-import { RUNNING } from "../../testing/runtime/context.ts";
+import { RUNNING } from "../../testing/platform/context.ts";
 
 /** Each running host, and the test during which it started. */
 const running = new Map<NetHost, string>();

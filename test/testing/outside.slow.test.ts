@@ -1,6 +1,6 @@
 /** The kit without vitest: as Node loads it, and as `vivarium spread` runs it on several cores. */
 import { expect, test } from "vitest";
-import { readSettings } from "../../testing/settings.ts";
+import { readSettings } from "../../testing/base/settings.ts";
 import { runNode } from "../support/launch.ts";
 import { ROOT } from "../support/project.ts";
 

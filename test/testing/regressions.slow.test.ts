@@ -8,7 +8,7 @@ import { connect as connectOnNode } from "../../net/client.ts";
 import { forAll } from "../../testing/fast-check.ts";
 import type { SimulationError, World } from "../../testing/index.ts";
 import { never, simulate } from "../../testing/index.ts";
-import { readSettings } from "../../testing/settings.ts";
+import { readSettings } from "../../testing/base/settings.ts";
 import { failAndReplay, failureOf, messageOf, muteConsole, ONCE, savedFailureOf } from "./failure.ts";
 import { ignore, retry } from "./reported-bugs.ts";
 import { directoryForFile } from "../support/file-directory.ts";

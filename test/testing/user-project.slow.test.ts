@@ -2,7 +2,7 @@
 import { mkdirSync } from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { toSeed } from "../../testing/seeds.ts";
+import { toSeed } from "../../testing/base/seeds.ts";
 import { ROOT } from "../support/project.ts";
 import { fullOnly, sized } from "../support/size.ts";
 import { userProject } from "../support/user-project.ts";

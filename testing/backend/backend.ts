@@ -7,7 +7,7 @@ import type { Fault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { ProcessActor, ProcessHost } from "../runtime/process-actor.ts";
 import type { Runtime } from "../runtime/runtime.ts";
-import type { NodeSeen } from "../tree.ts";
+import type { NodeSeen } from "../base/tree.ts";
 import type { FaultLog } from "../../sim/faults/fault-log.ts";
 
 /** A session that the servers hold open. */

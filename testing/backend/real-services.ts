@@ -6,7 +6,7 @@ import type { RealEnsemble } from "../../real/ensemble.ts";
 import { LOOPBACK } from "../runtime/addresses.ts";
 import type { Link, LinkEvents } from "../runtime/link.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
-import { outOfSimulation } from "../runtime/runtime.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 export class RealServices {
   readonly #proxy: RealEnsemble["network"];

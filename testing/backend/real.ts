@@ -23,19 +23,20 @@ import type { When } from "../../sim/faults/when.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
 import type { Boot, Backend } from "./backend.ts";
-import { Runtime, outOfSimulation } from "../runtime/runtime.ts";
+import { Runtime } from "../runtime/runtime.ts";
 import { running } from "../runtime/process-actor.ts";
 import { Addresses } from "../runtime/addresses.ts";
 import type { ProcessActor, ProcessHost } from "../runtime/process-actor.ts";
-import type { ServerFiles } from "../backup.ts";
+import type { ServerFiles } from "./backup.ts";
 import { RealServices } from "./real-services.ts";
 import { makeRunDirectory } from "../../real/servers/run-directory.ts";
-import type { RealKind } from "../settings.ts";
+import type { RealKind } from "../base/settings.ts";
 import type { BackendOptions } from "./simulated.ts";
-import type { NodeSeen } from "../tree.ts";
-import { TreeUnavailable } from "../violation.ts";
+import type { NodeSeen } from "../base/tree.ts";
+import { TreeUnavailable } from "../base/violation.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 import { FaultLog } from "../../sim/faults/fault-log.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 /** Processes start slowly on a busy machine. */
 const START_MS = 60_000;

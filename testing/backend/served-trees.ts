@@ -3,8 +3,8 @@
  * truncated. While none serves, the last served tree is used.
  */
 import type { DataTree } from "../../core/tree/data-tree.ts";
-import type { NodeSeen } from "../tree.ts";
-import { isBelow, subtreeOf } from "../tree.ts";
+import type { NodeSeen } from "../base/tree.ts";
+import { isBelow, subtreeOf } from "../base/tree.ts";
 import type { Observer } from "../../sim/faults/fact-listener.ts";
 import type { RoleName } from "../../core/actor.ts";
 

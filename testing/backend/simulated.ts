@@ -22,13 +22,13 @@ import { NO_CONN } from "../../sim/world/network/endpoint.ts";
 import { FAST_NETWORK, LINUX_NETWORK } from "../../sim/world/network/network.ts";
 import { hostLink } from "../runtime/link.ts";
 import type { ProcessActor, ProcessHost } from "../runtime/process-actor.ts";
-import type { ServerFiles } from "../backup.ts";
+import type { ServerFiles } from "./backup.ts";
 import { SessionLog } from "./session-log.ts";
 import { Runtime } from "../runtime/runtime.ts";
 import { Addresses } from "../runtime/addresses.ts";
 import { ServedTrees } from "./served-trees.ts";
-import type { NodeSeen } from "../tree.ts";
-import { countFrom } from "../tree.ts";
+import type { NodeSeen } from "../base/tree.ts";
+import { countFrom } from "../base/tree.ts";
 import type { FactListener, Observer } from "../../sim/faults/fact-listener.ts";
 import type { FaultLog } from "../../sim/faults/fault-log.ts";
 

@@ -3,12 +3,12 @@ import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Strike } from "../../sim/faults/fault-log.ts";
 import { kindOf } from "../../sim/faults/table.ts";
-import type { RunCoverage } from "../coverage.ts";
-import type { RunView } from "../run-view.ts";
+import type { RunView } from "../state/run-view.ts";
 import type { Loss, Situation, Turn } from "../runtime/deliveries.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
 import { POLL_MAX } from "../runtime/timers.ts";
+import type { RunCoverage } from "../state/run-coverage.ts";
 
 type Run = RunView & { readonly coverage: RunCoverage; abandonedSessions(): readonly unknown[] };
 type TimerTurn = Extract<Turn, { kind: "timer" }>;

@@ -4,13 +4,9 @@
  * the kit knows, and otherwise by what the runtime had delivered to the process.
  */
 import { Code, codeName } from "../../core/protocol/codes.ts";
-import { chainOf, ProcessExit, wrappedIn } from "../errors.ts";
+import { LOSS_CODES, ProcessExit, wrappedIn } from "../base/errors.ts";
 import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
 import type { Circumstances } from "./circumstances.ts";
-
-/** The codes of ZooKeeper's clients, of Node's sockets and of undici. */
-const LOSS_CODES =
-  /\b(CONNECTION_?LOSS|SESSION_?(EXPIRED|MOVED)|(OPERATION|REQUEST)_?TIMEOUT|NOT_?READ_?ONLY|ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w*TIMEOUT)|ERR_STREAM_PREMATURE_CLOSE|ERR_HTTP2_(STREAM_CANCEL|GOAWAY_SESSION|INVALID_SESSION))\b/;
 
 /** A timer of this length is more likely a time limit than a step of work, after which a process checks for a loss. */
 const LONG_WAIT = 2000;
@@ -63,11 +59,4 @@ function judgeByOrigin(error: unknown, circumstances: Circumstances): boolean {
     if (turn.delay >= LONG_WAIT) return losses.some(({ kind }) => kind === "lock");
   }
   return (losses.length > 0 && turn.kind !== "event") || circumstances.hasReadEarlierTime;
-}
-
-/** Whether the error, or one that it wraps, has the code of a lost connection or session. */
-export function isLoss(error: unknown): boolean {
-  const reportsLoss = ({ name, code }: Error & { readonly code?: unknown }): boolean =>
-    name === "LostError" || LOSS_CODES.test(`${name} ${String(code)}`);
-  return chainOf(error).some(reportsLoss);
 }

@@ -1,5 +1,5 @@
 /** Words the finding for an error that a restart has hidden, and recognizes that error again in a replay. */
-import { describeError, isError, ProcessExit } from "../errors.ts";
+import { describeError, isError, ProcessExit } from "../base/errors.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { kindOfText } from "../runtime/points.ts";

@@ -2,7 +2,7 @@
  * Notices a condition that cannot see the tree change: it uses a Map that `world.tree` returned earlier, or it never
  * looks into the Map, as with `Object.values(world.tree())`.
  */
-import type { RunFindings } from "./findings.ts";
+import type { RunFindings } from "../warnings/findings.ts";
 
 const MEMBERS = ["get", "has", "size", "keys", "values", "entries", "forEach"];
 

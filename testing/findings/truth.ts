@@ -3,8 +3,8 @@
  * is a sound condition. An empty Map is not: it counts as true, and its author most likely meant "not empty".
  */
 import { types } from "node:util";
-import type { RunFindings } from "./findings.ts";
-import { formatValue, valueOf } from "../violation.ts";
+import type { RunFindings } from "../warnings/findings.ts";
+import { formatValue, valueOf } from "../base/violation.ts";
 
 export class Truth {
   readonly #findings: RunFindings;

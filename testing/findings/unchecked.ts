@@ -1,5 +1,5 @@
 /** Notices a test whose checks never see the work of its processes, because they run too early or too late. */
-import type { RunFindings } from "./findings.ts";
+import type { RunFindings } from "../warnings/findings.ts";
 import { countOfExpects } from "../runners/expect-calls.ts";
 
 const KEY = "no check";

@@ -2,9 +2,9 @@
 import type { Arbitrary, Value } from "fast-check";
 import { Prng } from "../../core/base/prng.ts";
 import { isSameFailure } from "../report/shrink.ts";
-import type { Outcome } from "../run.ts";
+import type { Outcome } from "../run/run.ts";
 import type { Draw, Found, ValueSource } from "../search/values.ts";
-import { isPrecondition } from "../errors.ts";
+import { isPrecondition } from "../base/errors.ts";
 import type { Library } from "./library.ts";
 import { fixSchedulerCopies, randomnessOf, unusedCopy, withHooks } from "./library.ts";
 import type { FastCheckParameters } from "./parameters.ts";

@@ -1,11 +1,11 @@
 /** `forAll`: reads its arguments as `fc.asyncProperty` does, and runs the test with values from the arbitraries. */
 import * as imported from "fast-check";
 import { plural } from "../../sim/base/text.ts";
-import type { Summary } from "../coverage.ts";
-import { isPrecondition } from "../errors.ts";
-import { failingOn } from "../properties.ts";
-import { runTest } from "../simulate.ts";
-import type { World } from "../world.ts";
+import type { Summary } from "../simulate/coverage.ts";
+import { isPrecondition } from "../base/errors.ts";
+import { failingOn } from "../properties/properties.ts";
+import { runTest } from "../simulate/simulate.ts";
+import type { World } from "../world/world.ts";
 import { DrawnValues } from "./drawn-values.ts";
 import { libraryOf } from "./library.ts";
 import type { ForAllOptions } from "./parameters.ts";

@@ -2,7 +2,7 @@
 import type { Parameters } from "fast-check";
 import * as v from "valibot";
 import { count, natural, plain, read } from "../../sim/base/schema.ts";
-import type { SimulateOptions } from "../options.ts";
+import type { SimulateOptions } from "../simulate/options.ts";
 
 /** The parameters of fast-check that `forAll` takes. */
 export interface FastCheckParameters<Values> {

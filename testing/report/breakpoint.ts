@@ -3,10 +3,10 @@
  * code under test, and the checks of `world.watch` follow each such step.
  */
 import inspector from "node:inspector";
-import type { Body, RunObserver } from "../run.ts";
-import type { RunPlan } from "../plan.ts";
-import { runOnce } from "../run.ts";
-import type { Violation } from "../violation.ts";
+import type { Body, RunObserver } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { runOnce } from "../run/run.ts";
+import type { Violation } from "../base/violation.ts";
 import { muted } from "./console-output.ts";
 
 /** Runs `plan` once to find the last step before its violation. Returns an observer that stops the same run there. */

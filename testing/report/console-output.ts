@@ -1,6 +1,6 @@
 /** Captures the console output of simulated processes while a run is repeated, to record it or to suppress it. */
 import { format } from "node:util";
-import type { RunObserver } from "../run.ts";
+import type { RunObserver } from "../run/run.ts";
 import type { Callback } from "../runtime/patch.ts";
 import { running } from "../runtime/process-actor.ts";
 

@@ -1,24 +1,10 @@
 /** Chooses the requests that a report lists as the causes of a failed condition, from what the condition read. */
-import type { Micros } from "../../sim/base/time.ts";
 import { pathsOf } from "../../sim/workload/history.ts";
 import type { Operation, Operations } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import { errorOf, isWrite } from "../../sim/workload/history.ts";
 import type { KnownCauses } from "../../viewer/record/causes.ts";
-import type { PathSet } from "./tree-reads.ts";
-
-/** The state of a run at the moment when a check failed. */
-export interface Evidence {
-  readonly at: Micros;
-  /** What the check read of the tree. */
-  readonly reads: PathSet;
-  /** The newest committed transaction. Infinity on real servers. */
-  readonly zxid: number;
-  /** The check failed after that transaction, and not after a step of a process. */
-  readonly followsCommit: boolean;
-  /** The processes whose step the check followed. */
-  readonly ran: readonly string[];
-}
+import type { Evidence } from "../state/tree-reads.ts";
 
 const REFUSED_MAX = 2;
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf("/")) || "/";

@@ -2,24 +2,24 @@
  * Builds the report of a failed test: repeats the run with a recorder attached, and formats its timeline. Also replays
  * a saved run. `latencies` is a second seed, which changes only the network latencies.
  */
-import type { RunCoverage } from "../coverage.ts";
-import type { Body, Outcome, RunObserver } from "../run.ts";
-import type { RunPlan } from "../plan.ts";
-import { runOnce } from "../run.ts";
+import type { Body, Outcome, RunObserver } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { runOnce } from "../run/run.ts";
 import { findFakeTimers } from "../runtime/real-work.ts";
-import type { RunningTest } from "../settings.ts";
-import { readSettings } from "../settings.ts";
+import type { RunningTest } from "../base/settings.ts";
+import { readSettings } from "../base/settings.ts";
 import { breakpointFor } from "./breakpoint.ts";
-import { isPrecondition } from "../errors.ts";
-import { adviceFor, headlineOf } from "../violation.ts";
+import { isPrecondition } from "../base/errors.ts";
+import { adviceFor, headlineOf } from "../base/violation.ts";
 import { muted } from "./console-output.ts";
-import { isTimerPoint } from "../search/timeouts.ts";
+import { isTimerPoint } from "../triggers/timeouts.ts";
 import { Recorder } from "./recorder.ts";
 import { replayCommand } from "./replay-command.ts";
 import { compareWithSaved, isOfOtherBuild, failureOf, pathOf, saveRun } from "./saved-run.ts";
 import type { SavedRun } from "./saved-run.ts";
 import { selfCheck } from "./self-check.ts";
 import { SimulationError } from "./simulation-error.ts";
+import type { RunCoverage } from "../state/run-coverage.ts";
 
 const LATENCY_SEEDS = 20;
 const OUTSIDE =

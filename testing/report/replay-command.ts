@@ -2,7 +2,7 @@
 import path from "node:path";
 import vm from "node:vm";
 import { inPowerShell, shellQuote } from "../../core/base/printable.ts";
-import type { RunningTest } from "../settings.ts";
+import type { RunningTest } from "../base/settings.ts";
 
 type Process = Pick<NodeJS.Process, "argv" | "execArgv" | "platform">;
 

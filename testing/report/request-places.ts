@@ -9,8 +9,8 @@ import type { Micros } from "../../sim/base/time.ts";
 import { printable } from "../../sim/timeline/node-values.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import type { UnsentCall } from "../../viewer/record/candidates.ts";
-import { RUNNING } from "../runtime/context.ts";
-import { isBelow } from "../tree.ts";
+import { RUNNING } from "../platform/context.ts";
+import { isBelow } from "../base/tree.ts";
 import { UserPlaces } from "./user-places.ts";
 
 const START = "vivarium:request:start";

@@ -10,14 +10,14 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { VERSION } from "../../real/version.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { parseJson } from "../../sim/base/json.ts";
-import { plannedFaultSchema } from "../options.ts";
-import type { PlannedFault } from "../faults.ts";
+import type { PlannedFault } from "../faults/faults.ts";
 import { EXPLAINED } from "../findings/hidden-errors.ts";
-import type { Outcome } from "../run.ts";
-import type { Violation } from "../violation.ts";
+import type { Outcome } from "../run/run.ts";
+import type { Violation } from "../base/violation.ts";
 import { exactly, millis, natural, plain, read, text, whole } from "../../sim/base/schema.ts";
 import { execute } from "../../sim/run/execute.ts";
 import { noProbes } from "../../sim/run/probe-runner.ts";
+import { plannedFaultSchema } from "../faults/validate.ts";
 
 export interface SavedRun {
   /**

@@ -1,5 +1,5 @@
 /** Watches a simulated run for code that bypasses the simulation, such as real timers, and reports it as warnings. */
-import type { RunObserver } from "../run.ts";
+import type { RunObserver } from "../run/run.ts";
 import { watchGlobalDispatcher } from "../runtime/fetch.ts";
 import type { FileHistory } from "../runtime/file-history.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";

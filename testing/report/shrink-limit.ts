@@ -1,6 +1,6 @@
 /** How long a failure is shrunk. The default counts simulated work, so that a seed shrinks alike on any machine. */
 import type { Millis } from "../../core/actor.ts";
-import type { Outcome } from "../run.ts";
+import type { Outcome } from "../run/run.ts";
 
 /** In events of the simulator. */
 const WORK_MAX = 100_000;

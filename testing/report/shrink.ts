@@ -1,13 +1,13 @@
 /** Shrinks a fault schedule while the same property keeps failing. */
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { kindOf } from "../../sim/faults/table.ts";
-import type { Body, Outcome } from "../run.ts";
-import type { RunPlan } from "../plan.ts";
-import { isPrecondition } from "../errors.ts";
+import type { Body, Outcome } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { isPrecondition } from "../base/errors.ts";
 import { muted } from "./console-output.ts";
 import type { ShrinkLimit } from "./shrink-limit.ts";
 import { dropFaults } from "../../real/drop-faults.ts";
-import { runOnce } from "../run.ts";
+import { runOnce } from "../run/run.ts";
 
 /** Returns the smallest failing run that was found. */
 export async function shrinkFaults(

@@ -1,4 +1,4 @@
-import type { Violation } from "../violation.ts";
+import type { Violation } from "../base/violation.ts";
 
 /**
  * A failed test. `message` holds the violation, the timeline and the replay command.

@@ -5,10 +5,10 @@
  */
 import { createHook, executionAsyncResource } from "node:async_hooks";
 import type { AsyncHook } from "node:async_hooks";
-import { RUNNING } from "../runtime/context.ts";
+import { RUNNING } from "../platform/context.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
-import { callers, isOfTorture, isOwnFile, isUserSite } from "../runtime/platform.ts";
+import { callers, isOfTorture, isOwnFile, isUserSite } from "../platform/platform.ts";
 
 /** Enough to get from the simulated network through a client library to its caller. */
 const REQUEST_FRAMES = 60;
@@ -16,7 +16,7 @@ const RESOURCE_FRAMES = 16;
 /** Further resources only inherit their lines, so that the replay of a long run stays fast. */
 const RESOURCE_STACKS_MAX = 50_000;
 /** The frames beyond this file's await the whole run. */
-const RUN_FILE = /[/\\]testing[/\\]run\.[jt]s:/;
+const RUN_FILE = /[/\\]testing[/\\]run[/\\]run\.[jt]s:/;
 
 export class UserPlaces {
   /** From a position in the running code to its place in the source. */

@@ -4,7 +4,7 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { types } from "node:util";
-import { RUNNING } from "../runtime/context.ts";
+import { RUNNING } from "../platform/context.ts";
 
 const CURRENT = new AsyncLocalStorage<Attempt>();
 let syncDepth = 0;

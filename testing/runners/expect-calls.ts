@@ -5,8 +5,8 @@ import { Attempt, attemptSync, isInAttempt } from "./attempts.ts";
 import type { Dialect } from "./expectation.ts";
 import { Expectation, isTracked } from "./expectation.ts";
 import { noteFailure } from "./failed-assertions.ts";
-import { jestMatchers, jestState } from "./jest.ts";
-import { isVitest, reportMissing, runningTests, vitestExports } from "./vitest.ts";
+import { jestMatchers, jestState } from "../platform/jest.ts";
+import { isVitest, reportMissing, runningTests, vitestExports } from "../platform/vitest.ts";
 
 type WithTest = (this: object, test: object) => object;
 

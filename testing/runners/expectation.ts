@@ -1,13 +1,13 @@
 /** Follows one call of `expect` in a simulated process, until its matcher has run. */
 import { types } from "node:util";
-import { isLoss } from "../findings/explained.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
-import { isThenable } from "../violation.ts";
+import { isThenable } from "../base/violation.ts";
 import { attemptSync, isInAttempt } from "./attempts.ts";
 import { noteExpected, noteFailure } from "./failed-assertions.ts";
-import { markFailure } from "./failures.ts";
+import { markFailure } from "../base/failures.ts";
+import { isLoss } from "../base/errors.ts";
 
 /** What differs between vitest and jest. */
 export interface Dialect {

@@ -1,5 +1,5 @@
 /** Records each assertion that fails in a simulated process, before the code under test can catch its error. */
-import { chainOf, isError } from "../errors.ts";
+import { chainOf, isError } from "../base/errors.ts";
 import { running } from "../runtime/process-actor.ts";
 import { isInAttempt } from "./attempts.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert";
 import { types } from "node:util";
 import { put, wrap } from "../runtime/patch.ts";
-import { callers, isUserSite } from "../runtime/platform.ts";
+import { callers, isUserSite } from "../platform/platform.ts";
 import { running } from "../runtime/process-actor.ts";
 import { attempt, attemptSync } from "./attempts.ts";
 import { noteExpected, noteFailure } from "./failed-assertions.ts";

@@ -1,9 +1,9 @@
 /** Finds the running test of node:test, and makes its `t.waitFor` wait in virtual time. */
 import { executionAsyncResource } from "node:async_hooks";
 import { wrapIfPresent } from "../runtime/patch.ts";
-import { realProcess } from "../runtime/platform.ts";
+import { realProcess } from "../platform/platform.ts";
 import { attempt } from "./attempts.ts";
-import { markFailure } from "./failures.ts";
+import { markFailure } from "../base/failures.ts";
 
 interface TestContext {
   /** Aborted when the test ends. */

@@ -1,7 +1,7 @@
 /** Adapts the test runner to simulated processes. */
 import { observeExpects } from "./expect-calls.ts";
 import { simulateNodeWaits } from "./node-test.ts";
-import { isVitest, reportMissing, vitestExports, vitestWorker } from "./vitest.ts";
+import { isVitest, reportMissing, vitestExports, vitestWorker } from "../platform/vitest.ts";
 import { simulateVitestWaits } from "./vitest-waits.ts";
 
 /** Idempotent. Call it outside the simulation, before the first `await`. */

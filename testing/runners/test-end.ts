@@ -1,10 +1,10 @@
 /** Warns of a simulation that is still running when its test ends, usually because nothing awaits it. */
-import type { Intended } from "../findings/intended.ts";
-import { realProcess } from "../runtime/platform.ts";
-import { jestListeners, jestState } from "./jest.ts";
+import type { Intended } from "../warnings/intended.ts";
+import { realProcess } from "../platform/platform.ts";
+import { jestListeners, jestState } from "../platform/jest.ts";
 import { nodeTestContext } from "./node-test.ts";
-import { printWarning } from "./print.ts";
-import { isVitest, reportMissing, runningTests, vitestWorker } from "./vitest.ts";
+import { printWarning } from "../platform/print.ts";
+import { isVitest, reportMissing, runningTests, vitestWorker } from "../platform/vitest.ts";
 
 interface Simulation {
   readonly name: string;

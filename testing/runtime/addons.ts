@@ -6,9 +6,9 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import path from "node:path";
 import { refuse } from "./escapes.ts";
-import { RealModule, realProcess } from "./platform.ts";
-import { outOfSimulation } from "./runtime.ts";
+import { RealModule, realProcess } from "../platform/platform.ts";
 import { running } from "./process-actor.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 /** Functions of libc, libuv and ZooKeeper's C library that open a connection. */
 const CONNECTS = /^(connect|uv_tcp_connect|zookeeper_init\w*)$/;

@@ -4,7 +4,7 @@
  */
 import { isIP } from "node:net";
 import type { Address } from "../../core/actor.ts";
-import { RUNNING } from "./context.ts";
+import { RUNNING } from "../platform/context.ts";
 
 export const LOOPBACK = "127.0.0.1";
 const HOSTS_PER_SUBNET = 254;

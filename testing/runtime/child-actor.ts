@@ -4,7 +4,7 @@
  */
 import type { Actor, Address, ConnId, Context, Facts, Millis } from "../../core/actor.ts";
 import type { Addresses } from "./addresses.ts";
-import { RUNNING } from "./context.ts";
+import { RUNNING } from "../platform/context.ts";
 
 /** The host of the process, which knows the address to dial. */
 type Dialer = { addressOf(address: Address): Address };

@@ -4,12 +4,12 @@ import dgram from "node:dgram";
 import dns from "node:dns";
 import net from "node:net";
 import threads from "node:worker_threads";
-import { NotSimulatedError } from "../errors.ts";
+import { NotSimulatedError } from "../base/errors.ts";
 import { put, wrap } from "./patch.ts";
-import { callers } from "./platform.ts";
+import { callers } from "../platform/platform.ts";
 import type { ProcessActor } from "./process-actor.ts";
-import { outOfSimulation } from "./runtime.ts";
 import { running } from "./process-actor.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 const STUB = "replace it with a stub in the test";
 

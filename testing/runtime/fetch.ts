@@ -5,7 +5,7 @@
 import http from "node:http";
 import https from "node:https";
 import { pipeline } from "node:stream";
-import { SHARED_MODULE } from "../errors.ts";
+import { SHARED_MODULE } from "../base/errors.ts";
 import { wrapIfPresent } from "./patch.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { running } from "./process-actor.ts";

@@ -9,10 +9,11 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { closerOf, currentDescriptor } from "./descriptors.ts";
 import type { FileUse } from "./file-history.ts";
-import { callers, isOwnFile } from "./platform.ts";
-import { bound, outOfSimulation } from "./runtime.ts";
-import type { RunningProcess } from "./context.ts";
+import { callers, isOwnFile } from "../platform/platform.ts";
+import { bound } from "./runtime.ts";
+import type { RunningProcess } from "../platform/context.ts";
 import type { Passed } from "./points.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 const words = (list: string): ReadonlySet<string> => new Set(list.split(" "));
 /** Calls whose first argument is the file that they use. */

@@ -1,11 +1,11 @@
 /** Patches `Date`, timers, `performance.now`, `Math.random` and `crypto`, for code in simulated processes only. */
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
-import { SHARED_MODULE } from "../errors.ts";
+import { SHARED_MODULE } from "../base/errors.ts";
 import { isInLoadedFile } from "./modules/loaded-files.ts";
 import { Origin } from "./origin.ts";
 import { wrap } from "./patch.ts";
-import { callers, isUserSite, userLine } from "./platform.ts";
+import { callers, isUserSite, userLine } from "../platform/platform.ts";
 import { bound } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { running, TIMEOUT_MIN } from "./process-actor.ts";

@@ -1,11 +1,11 @@
 /** The place in the code under test where something was started. Its stack is formatted only if a report needs it. */
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { isOwnFile, isUserSite, sitesOf } from "./platform.ts";
+import { isOwnFile, isUserSite, sitesOf } from "../platform/platform.ts";
 
 const FRAMES = 10;
 /** The frames between the caller and the kit's timer. */
-const KIT_FILE = /[/\\](testing[/\\](runtime[/\\])?[\w-]+|tripwires)\.[cjt]+s:/;
+const KIT_FILE = /[/\\](testing[/\\](platform|runtime|process|world|properties|run)[/\\][\w-]+|tripwires)\.[cjt]+s:/;
 const NODE_WRAPPER = /^node:(internal\/)?(process|async_hooks|async_local_storage|util|timers)/;
 
 export class Origin {

@@ -3,8 +3,8 @@
  * Node's loader has a file request open or holds the port to its hooks thread, and vitest lists the modules that it is
  * fetching.
  */
-import { vitestWorker } from "../runners/vitest.ts";
-import { realProcess } from "./platform.ts";
+import { vitestWorker } from "../platform/vitest.ts";
+import { realProcess } from "../platform/platform.ts";
 
 const FILE_REQUESTS = new Set(["FSReqCallback", "FSReqPromise", "CloseReq", "FileHandleCloseReq"]);
 /** Requests that have outlasted the time limit, such as a read from a FIFO elsewhere in the test. */

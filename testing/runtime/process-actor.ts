@@ -19,16 +19,15 @@ import { hostLink } from "./link.ts";
 import type { FileUse } from "./file-history.ts";
 import { Files } from "./files.ts";
 import { Origin } from "./origin.ts";
-import { userLine } from "./platform.ts";
+import { userLine } from "../platform/platform.ts";
 import type { Passed } from "./points.ts";
 import { Timers } from "./timers.ts";
 import { ZooKeeperCalls } from "./zookeeper-calls.ts";
-import { outOfSimulation } from "./runtime.ts";
 import type { Addresses } from "./addresses.ts";
-import { Sessions } from "../sessions.ts";
-import { describeError, isAssertion, isBug, NotSimulatedError, ProcessExit, SHARED_CLIENT } from "../errors.ts";
+import { Sessions } from "./sessions.ts";
+import { describeError, isAssertion, isBug, NotSimulatedError, ProcessExit, SHARED_CLIENT } from "../base/errors.ts";
 import type { Runtime } from "./runtime.ts";
-import { RUNNING } from "./context.ts";
+import { outOfSimulation, RUNNING } from "../platform/context.ts";
 import type { Micros } from "../../sim/base/time.ts";
 
 /** The host that runs one process of the code under test. It survives the process's restarts. */

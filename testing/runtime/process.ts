@@ -9,12 +9,12 @@ import { copyOfEnvironment } from "./environment-copy.ts";
 import type { AnyFunction, Simulated } from "./patch.ts";
 import { patch, patchValue, put, wrap, wrapIfPresent } from "./patch.ts";
 import { channelStandIns, installProcessSettings, OWN_PROPERTIES, settingsOf } from "./process-settings.ts";
-import { outOfSimulation } from "./runtime.ts";
 import { running } from "./process-actor.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { systemError } from "./system-error.ts";
 import { UNCAUGHT } from "./uncaught.ts";
-import { ProcessExit } from "../errors.ts";
+import { ProcessExit } from "../base/errors.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 /** Methods of an EventEmitter, but for `emit`. */
 const LISTENING = [

@@ -3,14 +3,14 @@
  * microtasks.
  */
 import { AsyncResource } from "node:async_hooks";
-import { NotSimulatedError } from "../errors.ts";
+import { NotSimulatedError } from "../base/errors.ts";
 import type { Addresses } from "./addresses.ts";
 import { PendingImports } from "./pending-imports.ts";
 import type { FileHistory } from "./file-history.ts";
 import type { Passed } from "./points.ts";
 import type { TrafficListener } from "../../sim/timeline/traffic-log.ts";
-import type { RunningProcess } from "./context.ts";
-import { RUNNING } from "./context.ts";
+import type { RunningProcess } from "../platform/context.ts";
+import { RUNNING } from "../platform/context.ts";
 
 /** Above Linux's highest pid, so that a simulated pid never names a real process. */
 const PID_MAX = 2 ** 22;
@@ -26,12 +26,6 @@ const realNextTick: typeof process.nextTick = process.nextTick.bind(process);
 export function isDateForeign(): boolean {
   const wall = -1;
   return RUNNING.run({ readClock: () => wall } as unknown as RunningProcess, () => Date.now() !== wall);
-}
-
-/** Runs `body` with the real timers, sockets and randomness. */
-export function outOfSimulation<T>(body: () => T): T {
-  // Not `exit`, whose effect ends as soon as `body` enters a process.
-  return RUNNING.run(undefined, body);
 }
 
 /**

@@ -1,5 +1,5 @@
 import { constants } from "node:os";
-import { outOfSimulation } from "./runtime.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 /** The target of a failed call, in the fields that Node uses. */
 export type Target = { readonly hostname: string } | { readonly address: string; readonly port: number };

@@ -7,9 +7,10 @@ import fs from "node:fs";
 import zlib from "node:zlib";
 import type { Callback } from "./patch.ts";
 import { wrap, wrapIfPresent } from "./patch.ts";
-import { callers } from "./platform.ts";
+import { callers } from "../platform/platform.ts";
 import type { ProcessActor } from "./process-actor.ts";
-import { bound, outOfSimulation } from "./runtime.ts";
+import { bound } from "./runtime.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 const CRYPTO =
   "argon2 checkPrime decapsulate diffieHellman encapsulate generateKey generateKeyPair generatePrime hkdf pbkdf2 scrypt sign verify";

@@ -94,3 +94,6 @@ export class Timers implements Iterable<Timer> {
     timer.callback();
   }
 }
+
+/** A timer of more than a week is taken to only keep its process running. */
+export const KEEP_ALIVE: Millis = 8 * 86_400_000;

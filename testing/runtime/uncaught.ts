@@ -1,6 +1,6 @@
 /** Routes uncaught exceptions and unhandled rejections to the simulated process that caused them. */
 import type { EventEmitter } from "node:events";
-import { realProcess } from "./platform.ts";
+import { realProcess } from "../platform/platform.ts";
 import { leaveSimulation } from "./runtime.ts";
 import { running } from "./process-actor.ts";
 

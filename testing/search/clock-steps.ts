@@ -6,13 +6,13 @@ import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import { DefaultMap } from "../../sim/base/default-map.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
-import { callers, isOwnFile, isUserSite } from "../runtime/platform.ts";
+import { callers, isOwnFile, isUserSite } from "../platform/platform.ts";
 
 /** For each process. Finding the caller of a reading is slow. */
 const LOOKUPS_MAX = 300;
 const FRAMES = 12;
 /** The frames between a reader and this file. */
-const KIT_FILE = /[/\\](testing[/\\](runtime|search)[/\\][\w-]+|tripwires)\.[jt]s:/;
+const KIT_FILE = /[/\\](testing[/\\](runtime|run|search)[/\\][\w-]+|tripwires)\.[jt]s:/;
 
 export class ClockSteps {
   readonly seed: number;

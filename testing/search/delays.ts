@@ -8,8 +8,8 @@ import { pick } from "../../sim/base/random.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { Coverage } from "../../sim/search/coverage.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
-import { longestDelayAt } from "./point-faults.ts";
-import type { ProcessPoint } from "./run-search.ts";
+import { longestDelayAt } from "../faults/point-faults.ts";
+import type { ProcessPoint } from "../faults/run-search.ts";
 
 /** Returns the faults to inject at a point, if any. */
 export type Delayer = (point: ProcessPoint, state: RunState) => readonly ScheduledFault[];

@@ -4,7 +4,7 @@
  */
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { Race } from "./races.ts";
-import type { ProcessPoint } from "./run-search.ts";
+import type { ProcessPoint } from "../faults/run-search.ts";
 
 export interface Placement {
   /** The schedule of the run: the faults that lead to the point, and then the new one. */

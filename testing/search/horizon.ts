@@ -8,15 +8,14 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { PendingTimer, Timing } from "../timing.ts";
-import type { ProcessPoint, Span } from "./run-search.ts";
+import type { PendingTimer, Timing } from "../state/timing.ts";
+import type { ProcessPoint, Span } from "../faults/run-search.ts";
+import { KEEP_ALIVE } from "../runtime/timers.ts";
 
 /** The most that is added to the default period. */
 export const GROWTH_MAX: Millis = 65_000;
 /** One probe follows services that have timers for this much longer than the default period. */
 const LOOK_AHEAD: Millis = 9000;
-/** A timer of more than a week is taken to only keep its process running. */
-export const KEEP_ALIVE: Millis = 8 * 86_400_000;
 
 export interface Probe {
   /** The fault period of the probe's own run. */

@@ -5,12 +5,12 @@
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../../sim/base/random.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
-import { CLIENT_FAULTS } from "../faults.ts";
+import { CLIENT_FAULTS } from "../faults/faults.ts";
 import type { SavedRun } from "../report/saved-run.ts";
-import type { Outcome } from "../run.ts";
-import type { RunPlan } from "../plan.ts";
-import type { ProcessPoint, RunSearch } from "./run-search.ts";
-import { isDrawn } from "./schedule.ts";
+import type { Outcome } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import type { ProcessPoint, RunSearch } from "../faults/run-search.ts";
+import { isDrawn } from "../run/schedule.ts";
 
 type Schedule = readonly ScheduledFault[];
 

@@ -6,10 +6,11 @@
 import type { Millis } from "../../core/actor.ts";
 import { isolate } from "../../sim/faults/records.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
-import type { Outcome } from "../run.ts";
-import type { RunPlan } from "../plan.ts";
-import { GROWTH_MAX, KEEP_ALIVE } from "./horizon.ts";
-import type { Timeout } from "../timing.ts";
+import type { Outcome } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { GROWTH_MAX } from "./horizon.ts";
+import type { Timeout } from "../state/timing.ts";
+import { KEEP_ALIVE } from "../runtime/timers.ts";
 
 interface Outage {
   readonly timeout: Timeout;

@@ -5,8 +5,8 @@
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
-import { longestDelayAt } from "./point-faults.ts";
-import type { ProcessPoint } from "./run-search.ts";
+import { longestDelayAt } from "../faults/point-faults.ts";
+import type { ProcessPoint } from "../faults/run-search.ts";
 
 export interface Race {
   /** The reply or event after which the process is delayed. */

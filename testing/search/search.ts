@@ -10,8 +10,8 @@ import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Coverage } from "../../sim/search/coverage.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
 import { OnlinePlanner } from "../../sim/search/online-planner.ts";
-import type { Outcome } from "../run.ts";
-import type { RunPlan } from "../plan.ts";
+import type { Outcome } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
 import { ClockSteps } from "./clock-steps.ts";
 import type { Delayer } from "./delays.ts";
 import { Delays } from "./delays.ts";
@@ -19,10 +19,10 @@ import type { Placement } from "./exhaustive.ts";
 import { DEPTH_MAX, Placements } from "./exhaustive.ts";
 import { Horizon } from "./horizon.ts";
 import { Outages } from "./outages.ts";
-import { keepsSession } from "./point-faults.ts";
+import { keepsSession } from "../faults/point-faults.ts";
 import type { Race } from "./races.ts";
 import { findRaces, RaceQueue } from "./races.ts";
-import type { ProcessPoint, RunSearch } from "./run-search.ts";
+import type { ProcessPoint, RunSearch } from "../faults/run-search.ts";
 
 /** What distinguishes a run from the others of its test. */
 export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "learnedPeriod">;

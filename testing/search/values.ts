@@ -8,13 +8,13 @@ import type { When } from "../../sim/faults/when.ts";
 import { muted } from "../report/console-output.ts";
 import { encodeValues } from "../report/saved-run.ts";
 import { isSameFailure } from "../report/shrink.ts";
-import type { Body, Outcome, RunObserver } from "../run.ts";
-import type { RunPlan } from "../plan.ts";
-import { runOnce } from "../run.ts";
-import { isPrecondition } from "../errors.ts";
-import type { Runner } from "../runner.ts";
+import type { Body, Outcome, RunObserver } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { runOnce } from "../run/run.ts";
+import { isPrecondition } from "../base/errors.ts";
+import type { Runner } from "../world/runner.ts";
 import { remember } from "./unchanged.ts";
-import type { World } from "../world.ts";
+import type { World } from "../world/world.ts";
 
 /** Which values a run gets, and how long they are shrunk if it fails. */
 export interface Draw {

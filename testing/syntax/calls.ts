@@ -1,8 +1,8 @@
 /** Tells whether the source calls a method, or only reads it. */
 import { readFileSync } from "node:fs";
 import type { Node } from "@babel/types";
-import { outOfSimulation } from "../runtime/runtime.ts";
 import { nameOf, nodesIn, parseFile } from "./parse.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 const parsed = new Map<string, { readonly source: string; readonly nodes: readonly Node[] }>();
 

@@ -1,6 +1,6 @@
 /** Reads what a function has captured, through Node's inspector. That takes about a millisecond, and opens no port. */
 import { runInThisContext } from "node:vm";
-import { realProcess } from "../runtime/platform.ts";
+import { realProcess } from "../platform/platform.ts";
 
 export interface Closure {
   /** The variables around the function, the innermost first, without the globals. */

@@ -1,7 +1,7 @@
 /** Finds the imports and exports of a module. A lexer does that, because a full parse would triple the time of a first load. */
 import { compileFunction } from "node:vm";
 import type * as Lexer from "es-module-lexer";
-import { RealModule } from "../runtime/platform.ts";
+import { RealModule } from "../platform/platform.ts";
 
 export interface Import {
   readonly specifier: string;

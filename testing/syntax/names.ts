@@ -1,6 +1,6 @@
 /** Notices that esbuild has changed the name of a class or a function. Its source map tells where each identifier came from. */
 import type * as Codec from "@jridgewell/sourcemap-codec";
-import { RealModule } from "../runtime/platform.ts";
+import { RealModule } from "../platform/platform.ts";
 
 interface Output {
   readonly code: string;

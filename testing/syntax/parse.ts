@@ -1,8 +1,8 @@
 /** Parses the user's code, for the few questions that cannot be answered at run time. The parser is loaded at its first use. */
 import type * as Babel from "@babel/parser";
 import type { Function as FunctionNode, Node } from "@babel/types";
-import { RealModule } from "../runtime/platform.ts";
-import { outOfSimulation } from "../runtime/runtime.ts";
+import { RealModule } from "../platform/platform.ts";
+import { outOfSimulation } from "../platform/context.ts";
 
 const load = RealModule.createRequire(import.meta.url);
 

@@ -2,7 +2,7 @@ import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
 import { anyServer, loseRequest } from "../helpers.ts";
-import { LIVENESS } from "../../testing/violation.ts";
+import { LIVENESS } from "../../testing/base/violation.ts";
 
 export const lostRelease: Mode = mode({
   number: 5,

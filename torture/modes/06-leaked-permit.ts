@@ -5,7 +5,7 @@ import { mode } from "../mode.ts";
 import { changeOf, retrying, succeeds } from "../naive-lock.ts";
 import type { Held, Lock, Recipe } from "../recipes.ts";
 import { anyServer } from "../helpers.ts";
-import { LIVENESS } from "../../testing/violation.ts";
+import { LIVENESS } from "../../testing/base/violation.ts";
 
 export const leakedPermit: Mode = mode({
   number: 6,

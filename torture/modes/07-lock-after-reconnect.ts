@@ -3,7 +3,7 @@ import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
 import { withoutWatchRestore } from "../naive-session.ts";
 import { isolate, holdOnce } from "../helpers.ts";
-import { LIVENESS } from "../../testing/violation.ts";
+import { LIVENESS } from "../../testing/base/violation.ts";
 
 export const lockAfterReconnect: Mode = mode({
   number: 7,

@@ -4,7 +4,7 @@ import { mode } from "../mode.ts";
 import { retrying } from "../naive-lock.ts";
 import type { Queue, Recipe } from "../recipes.ts";
 import { anyServer } from "../helpers.ts";
-import { LIVENESS } from "../../testing/violation.ts";
+import { LIVENESS } from "../../testing/base/violation.ts";
 
 const MESSAGES = ["one", "two", "three", "four", "five"];
 

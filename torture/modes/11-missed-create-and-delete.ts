@@ -3,7 +3,7 @@ import type { Session } from "../session.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { anyServer, isolate } from "../helpers.ts";
-import { LIVENESS } from "../../testing/violation.ts";
+import { LIVENESS } from "../../testing/base/violation.ts";
 import { readAndWatch } from "../naive-lock.ts";
 
 interface Waiting {

@@ -2,7 +2,7 @@ import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { retrying } from "../naive-lock.ts";
 import { anyServer } from "../helpers.ts";
-import { LIVENESS } from "../../testing/violation.ts";
+import { LIVENESS } from "../../testing/base/violation.ts";
 import { NAIVE_LIBRARY } from "../naive-library.ts";
 import type { ReadOnlyClient } from "../naive-library.ts";
 

@@ -1,7 +1,7 @@
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { anyServer } from "../helpers.ts";
-import { LIVENESS } from "../../testing/violation.ts";
+import { LIVENESS } from "../../testing/base/violation.ts";
 import { withoutExpiryReport } from "../naive-session.ts";
 
 export const restoredEnsemble: Mode = mode({

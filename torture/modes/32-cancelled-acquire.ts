@@ -2,7 +2,7 @@ import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
 import { anyServer } from "../helpers.ts";
-import { LIVENESS } from "../../testing/violation.ts";
+import { LIVENESS } from "../../testing/base/violation.ts";
 
 export const cancelledAcquire: Mode = mode({
   number: 32,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Facts } from "../../../core/actor.ts";
 import { NO_FACTS } from "../../../core/actor.ts";
-import { countFrom } from "../../../testing/tree.ts";
+import { countFrom } from "../../../testing/base/tree.ts";
 import { ask, RawClient } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 

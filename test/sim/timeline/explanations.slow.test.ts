@@ -22,7 +22,7 @@ import { shrink } from "../../../sim/shrink/shrink.ts";
 import { EventLog } from "../../../sim/timeline/event-log.ts";
 import { buildTimeline, formatTimeline } from "../../../sim/timeline/timeline.ts";
 import { NO_CONN } from "../../../sim/world/network/endpoint.ts";
-import { countFrom } from "../../../testing/tree.ts";
+import { countFrom } from "../../../testing/base/tree.ts";
 import { recordScenario, withCauses } from "../../../viewer/record/scenario.ts";
 import { withSubjects } from "../../../sim/timeline/subjects-in-text.ts";
 

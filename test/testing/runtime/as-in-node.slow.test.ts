@@ -89,7 +89,7 @@ test("a module observes only the differences from Node that the doc comment of l
       JSON.stringify(value) === JSON.stringify(underKit[i][name]) ? [] : name,
     ),
   );
-  const source = readFileSync(path.join(ROOT, "testing/environment.ts"), "utf8");
+  const source = readFileSync(path.join(ROOT, "testing/process/environment.ts"), "utf8");
   const section = source.split("can observe these differences")[1]!.split("*/")[0]!;
   expect(differences.toSorted()).toEqual(
     Array.from(section.matchAll(/^ +\* - `(.*?)`/gm), ([, name]) => name!).toSorted(),

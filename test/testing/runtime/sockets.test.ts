@@ -4,7 +4,7 @@ import net from "node:net";
 import { expect, test } from "vitest";
 import type { World } from "../../../testing/index.ts";
 import { simulate } from "../../../testing/index.ts";
-import { runOnce } from "../../../testing/run.ts";
+import { runOnce } from "../../../testing/run/run.ts";
 
 const ONCE = { runs: 1, faults: [], servers: 1, shrinkFor: 0 };
 const event = (from: NodeJS.EventEmitter, name: string) => new Promise((resolve) => from.once(name, resolve));

@@ -10,7 +10,7 @@ import { hasDynamicImport, unlink } from "../../syntax/esm.ts";
 import { COMMONJS_VARIABLES, compilesAsCommonJs, usesSymbol } from "../../syntax/modules.ts";
 import { hasRenamed, hoistNameHelper } from "../../syntax/names.ts";
 import type { Callback } from "../patch.ts";
-import { isSandboxed, RealModule } from "../platform.ts";
+import { isSandboxed, RealModule } from "../../platform/platform.ts";
 import { sandboxContext, withJestCoverage } from "./jest.ts";
 import { projectOf, withDecoratorMetadata } from "./tsconfig.ts";
 

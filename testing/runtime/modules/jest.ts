@@ -3,9 +3,9 @@ import { realpathSync } from "node:fs";
 import path from "node:path";
 import type { Context } from "node:vm";
 import { isContext } from "node:vm";
-import { readSettings } from "../../settings.ts";
+import { readSettings } from "../../base/settings.ts";
 import { pluginsFor } from "../../syntax/parse.ts";
-import { isOwnFile, isSandboxed, RealModule, realProcess } from "../platform.ts";
+import { isOwnFile, isSandboxed, RealModule, realProcess } from "../../platform/platform.ts";
 
 interface Istanbul {
   createInstrumenter(options: object): { instrumentSync(source: string, file: string): string };

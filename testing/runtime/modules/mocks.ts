@@ -1,6 +1,6 @@
 /** Which modules the running test has mocked. The test kit's registry cannot apply a mock, and must say so. */
 import { readFileSync } from "node:fs";
-import { currentTest } from "../../runners/current-test.ts";
+import { currentTest } from "../../platform/current-test.ts";
 import { jestMocksIn } from "../../syntax/modules.ts";
 import { resolveModule } from "./resolve.ts";
 import { isMockedByVitest } from "./vitest.ts";

@@ -9,8 +9,9 @@ import * as errors from "../../../core/client/errors.ts";
 import type { Import } from "../../syntax/esm.ts";
 import { UNDICI_GLOBAL } from "../fetch.ts";
 import { wrap } from "../patch.ts";
-import { isSandboxed, RealModule } from "../platform.ts";
+import { isSandboxed, RealModule } from "../../platform/platform.ts";
 import type { ProcessActor } from "../process-actor.ts";
+import * as context from "../../platform/context.ts";
 import * as runtime from "../runtime.ts";
 import type { Compiled } from "./compile.ts";
 import { compile } from "./compile.ts";
@@ -31,7 +32,7 @@ interface Module {
   namespace?: Exports;
 }
 
-const { outOfSimulation } = runtime;
+const { outOfSimulation } = context;
 const requireReal = RealModule.createRequire(import.meta.url);
 const OWN_FOLDER = path.join(path.dirname(requireReal.resolve("vivarium/package.json")), "dist", path.sep);
 /** Native addons cannot be loaded twice, and test tools must be the runner's instance. */
@@ -245,6 +246,7 @@ const own = (file: string): string => path.join(OWN_FOLDER, file);
 /** Vivarium's own modules under jest, where Node's `require` would load them outside the sandbox and its patched globals. */
 const SANDBOXED: ModuleRegistry = new ModuleRegistry(undefined, {
   [own("core/client/errors.js")]: { exports: errors, isEsm: true },
+  [own("testing/platform/context.js")]: { exports: context, isEsm: true },
   [own("testing/runtime/runtime.js")]: { exports: runtime, isEsm: true },
   [own("testing/register.js")]: { exports: {}, isEsm: true },
 });

@@ -2,7 +2,7 @@
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type * as Resolver from "import-meta-resolve";
-import { RealModule } from "../platform.ts";
+import { RealModule } from "../../platform/platform.ts";
 import { projectOf } from "./tsconfig.ts";
 
 const resolved = new Map<string, string>();

@@ -2,7 +2,7 @@
 import path from "node:path";
 import type * as GetTsconfig from "get-tsconfig";
 import { mayHaveDecorators } from "../../syntax/modules.ts";
-import { RealModule } from "../platform.ts";
+import { RealModule } from "../../platform/platform.ts";
 
 export interface Project {
   /** With everything that it extends. */

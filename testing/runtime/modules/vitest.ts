@@ -4,12 +4,12 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { reportMissing } from "../../runners/vitest.ts";
+import { reportMissing } from "../../platform/vitest.ts";
 import { compilesAsCommonJs } from "../../syntax/modules.ts";
-import { outOfSimulation } from "../runtime.ts";
-import { nativePath } from "../platform.ts";
+import { nativePath } from "../../platform/platform.ts";
 import type { ProcessActor } from "../process-actor.ts";
 import { reportDependency } from "./watch.ts";
+import { outOfSimulation } from "../../platform/context.ts";
 
 type Exports = Record<string, unknown>;
 

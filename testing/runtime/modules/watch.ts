@@ -1,7 +1,7 @@
 /** Tells the test runner's watch mode of the modules that processes load, since no import statement of the test names them. */
-import { vitestWorker } from "../../runners/vitest.ts";
-import { realProcess } from "../platform.ts";
-import { outOfSimulation } from "../runtime.ts";
+import { vitestWorker } from "../../platform/vitest.ts";
+import { realProcess } from "../../platform/platform.ts";
+import { outOfSimulation } from "../../platform/context.ts";
 
 interface Worker {
   readonly filepath?: string;

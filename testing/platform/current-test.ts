@@ -1,0 +1,13 @@
+/** The test that vitest or jest is running. */
+import type { RunningTest } from "../base/settings.ts";
+import { withoutSeed } from "../base/settings.ts";
+import { jestState } from "./jest.ts";
+import { vitestExports } from "./vitest.ts";
+
+/** Undefined if the test runner does not report it. With concurrent tests, the result may be another running test. */
+export function currentTest(): RunningTest | undefined {
+  const vitest = vitestExports()?.expect.getState();
+  const { currentTestName: name, testPath: file } = vitest ?? jestState() ?? {};
+  const runner = vitest === undefined ? "jest" : "vitest";
+  return name === undefined ? undefined : { name: withoutSeed(name), file, runner };
+}

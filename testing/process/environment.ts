@@ -1,0 +1,134 @@
+import type { Address, Millis } from "../../core/actor.ts";
+import { parseConnectString } from "../../core/client/hosts.ts";
+import type { ClientOptions } from "../../core/client/options.ts";
+import { ZooKeeper } from "../../core/client/zookeeper.ts";
+import { captureContext, DEFAULT_TIMEOUT, NODE_HOOKS, withReplayOption } from "../../net/client-hooks.ts";
+import { open } from "../../net/client.ts";
+import { logTo } from "../../net/plain-logger.ts";
+import type { PlainLogger } from "../../net/plain-logger.ts";
+import { isLoopback } from "../runtime/addresses.ts";
+import { serviceAddress } from "../runtime/link.ts";
+import { randomOf } from "../runtime/globals.ts";
+import { modulesOf, resolveEntry } from "../runtime/modules/registry.ts";
+import type { ProcessActor } from "../runtime/process-actor.ts";
+import { running } from "../runtime/process-actor.ts";
+
+DEFAULT_TIMEOUT.subscribe((timeout) => {
+  const process = running();
+  if (process !== undefined) process.sessions.defaultTimeout = timeout as Millis;
+});
+
+/** Options of `connect` in a simulation. */
+export interface ConnectOptions extends ClientOptions {
+  /** `host[:port][,…][/chroot]`. Default: every server of the ensemble. */
+  readonly hosts?: string;
+  /** Receives failed attempts to connect, and why the client ended. */
+  readonly logger?: PlainLogger | undefined;
+}
+
+/** The argument of a process's main function. Node's timers, clocks, randomness and sockets are simulated too. */
+export interface Environment {
+  /** The name of the process and its host. */
+  readonly name: string;
+  /** How often it has been started, this time included. */
+  readonly run: number;
+  /** Connects to the simulated ensemble. Resolves and rejects as the package's `connect`. */
+  readonly connect: (options?: ConnectOptions) => Promise<ZooKeeper>;
+  /** Waits for `delay` virtual milliseconds. */
+  readonly sleep: (delay: Millis) => Promise<void>;
+  /** The process's monotonic clock, in milliseconds. Faults can make it drift. */
+  readonly now: () => Millis;
+  /** Like `Math.random`, determined by the seed. */
+  readonly random: () => number;
+  /**
+   * Imports a module and its dependencies with fresh state for this start of the process. Takes a URL, or a path or
+   * package name from the working directory.
+   *
+   * A module that the kit loads can observe these differences. A module that vitest loads behaves as in any other test
+   * of vitest.
+   *
+   * - `callSite.getLineNumber()`: in an ES module or TypeScript, the line of the compiled code. The kit's reports have
+   *   the source's line.
+   * - `error.stack`: names an ES module by its path, not by its URL.
+   * - `function.toString()`: in an ES module or TypeScript, the compiled text.
+   * - `this in an imported function`: an object, not `undefined`.
+   * - `typeof arguments`: `"object"` at the top level of an ES module.
+   * - `namespace.__esModule`: `true`.
+   * - `Object.isSealed(namespace)`: `false`.
+   * - `import() with a query`: the same instance as without the query.
+   * - `module.children`: empty.
+   * - `module.paths`: empty.
+   * - `module instanceof Module`: `false`.
+   */
+  readonly load: <T = Record<string, unknown>>(module: string | URL) => Promise<T>;
+  /** Adds a line to the timeline. */
+  readonly log: (text: string) => void;
+}
+
+export function environmentOf(
+  process: ProcessActor,
+  run: number,
+  servers: string,
+  longestSession: Millis,
+  log: (text: string) => void,
+): Environment {
+  return {
+    name: process.name,
+    run,
+    log(text) {
+      log(text);
+      process.passes({ type: "step", text: `log ${text}` });
+    },
+    async connect({ hosts = servers, ...options } = {}) {
+      // Only sockets reach another process, such as a proxy.
+      const zk = parseConnectString(hosts).servers.some((address) => isOfProcess(address, process))
+        ? open(hosts, { ...options, sessionTimeout: options.sessionTimeout ?? longestSession })
+        : openOnHost(process, hosts, options);
+      process.clients.add(zk);
+      process.noteTimer(options.connectTimeout ?? 0);
+      zk.onState((state) => {
+        if (state === "expired" || state === "authFailed") log(`the session ended (${state})`);
+      });
+      await zk.connected();
+      return zk;
+    },
+    sleep(delay) {
+      process.hasNewWork = true;
+      return process.sleep(delay);
+    },
+    load: async <T>(module: string | URL) => (await modulesOf(process).importEntry(resolveEntry(module))) as T,
+    now: () => process.now,
+    random: () => randomOf(process),
+  };
+}
+
+function isOfProcess(address: Address, { name, names, acceptors }: ProcessActor): boolean {
+  const colon = address.lastIndexOf(":");
+  const [host, port] = [address.slice(0, colon), Number(address.slice(colon + 1))];
+  const isOwn = isLoopback(host) && acceptors.has(serviceAddress(name, port, "loopback"));
+  return isOwn || names.isProcess(names.hostOf(host) ?? "");
+}
+
+/** A client that runs directly on the host of its process, which is faster than over simulated sockets. */
+function openOnHost(process: ProcessActor, hosts: string, { logger, ...options }: ConnectOptions): ZooKeeper {
+  return new ZooKeeper(hosts, withReplayOption(options), process.prng.next(), (actor) => {
+    if (options.sessionTimeout === undefined) process.sessions.withDefaultTimeout.add(actor);
+    const host = process.launch(actor);
+    process.hasNewWork = true;
+    return {
+      ...NODE_HOOKS,
+      ...host,
+      log: logTo(logger, undefined),
+      // A listener runs in the client's process, even if the test registered it.
+      captureContext() {
+        const context = captureContext();
+        return (f) => context(() => process.run(f));
+      },
+      run(event) {
+        process.hasNewWork = true;
+        process.queuedCalls++;
+        host.run((cx) => (process.queuedCalls--, event(cx)));
+      },
+    };
+  });
+}

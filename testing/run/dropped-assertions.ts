@@ -1,0 +1,37 @@
+/** Reports the assertions that have failed in a run that has passed. Some code must have dropped their errors. */
+import { stripVTControlCharacters } from "node:util";
+import type { Runner } from "../world/runner.ts";
+import { failedAssertions } from "../runners/failed-assertions.ts";
+import { mapStack } from "../runtime/modules/compile.ts";
+import { placeIn } from "../runtime/origin.ts";
+import { EXPLAINED, isSameError } from "../findings/hidden-errors.ts";
+
+const MESSAGE_MAX = 200;
+const REMEDY =
+  "Its error was caught, or replaced by an error in a finally block. Let it end the process, or call world.reportViolation. To wait for a state, use eventually or world.until.";
+
+/** Call it at the end of a run that has passed so far. */
+export function reportDroppedAssertions({ backend, coverage }: Runner): void {
+  for (const [error, process] of failedAssertions(backend.runtime.id)) {
+    const place = placeIn(mapStack(error.stack ?? ""));
+    const what = describe(error);
+    const text = `An assertion of ${process} failed without failing the run: ${what}${place === undefined ? "" : `, at ${place}`}. ${REMEDY}`;
+    coverage.findings.raise(`dropped ${place ?? process}`, text, what);
+  }
+}
+
+/** Makes the replay of such a warning fail at its assertion. */
+export function stopAtSavedAssertion(runner: Runner): void {
+  const { fatalError } = runner.plan;
+  if (fatalError === undefined) return;
+  runner.watch(() => {
+    for (const error of failedAssertions(runner.backend.runtime.id).keys())
+      if (isSameError(describe(error), fatalError)) runner.fail(EXPLAINED, error);
+  });
+}
+
+/** In one line, because the option `intended` matches the first line of a warning. */
+function describe({ name, message }: Error): string {
+  const line = stripVTControlCharacters(message).replace(/\s+/g, " ").trim();
+  return `${name}: ${line.slice(0, MESSAGE_MAX)}${line.length > MESSAGE_MAX ? "…" : ""}`;
+}

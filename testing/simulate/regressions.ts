@@ -1,0 +1,150 @@
+/** Runs saved runs again: the one in `VIVARIUM_REPLAY`, and those that a test names in its option `regressions`. */
+import { nearest } from "../../core/base/nearest.ts";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { formatFault } from "../../sim/faults/table.ts";
+import type { PlannedFault } from "../faults/faults.ts";
+import { EXPLAINED } from "../findings/hidden-errors.ts";
+import { muted } from "../report/console-output.ts";
+import { findLatencySeed, replay } from "../report/explain.ts";
+import type { SavedRun } from "../report/saved-run.ts";
+import { decodeValues, isOfOtherBuild, readRun } from "../report/saved-run.ts";
+import { SimulationError } from "../report/simulation-error.ts";
+import type { Body, Outcome } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { runOnce } from "../run/run.ts";
+import type { Subject } from "../search/values.ts";
+import { bodyWith, runSeed, SHRINK_RUNS } from "../search/values.ts";
+import { withoutSeed } from "../base/settings.ts";
+import { headlineOf } from "../base/violation.ts";
+import type { RunCoverage } from "../state/run-coverage.ts";
+
+export interface Regression {
+  readonly file: string;
+  readonly saved: SavedRun;
+}
+
+/** For an option that takes a path from the working directory, or a URL. */
+export function toPath(name: string | URL): string {
+  return String(name).startsWith("file:") ? path.relative("", fileURLToPath(name)) : String(name);
+}
+
+/** Throws an error that names a file that is missing or invalid. */
+export function readRegressions(files: readonly (string | URL)[]): Regression[] {
+  return files.map((name) => {
+    const file = toPath(name);
+    return { file, saved: readRun(file) };
+  });
+}
+
+/** The test's plan with the seed and faults of a saved run, in the simulated world of its format. */
+export function planOf(plan: Omit<RunPlan, "seed">, saved: SavedRun): RunPlan & SavedRun {
+  return { ...plan, ...saved, ...worldOf(saved) };
+}
+
+function worldOf({
+  version = 1,
+  learnedPeriod,
+  property,
+  failure,
+}: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
+  const isBefore4 = version < 4;
+  return {
+    learnedPeriod,
+    fatalError: property === EXPLAINED ? failure?.what : undefined,
+    jobsOnly: version === 1,
+    keepsContainers: version < 3,
+    earlierTcp: isBefore4,
+    prolongsOnce: isBefore4,
+    delaysFailover: version < 5,
+    ...(version < 6 && { wallOrigin: undefined }),
+  };
+}
+
+/** The test with the values of `saved`, if they could be saved. */
+export function subjectOf<Values>(subject: Subject<Values>, { values, example }: SavedRun): Subject<Values> {
+  if (values === undefined) return { ...subject, example };
+  return { ...subject, source: undefined, given: decodeValues(values) as Values };
+}
+
+/** The body with the values of `saved`. Those that could not be saved are generated and shrunk again from the seed. */
+export async function bodyOf<Values>(plan: RunPlan, subject: Subject<Values>, saved?: SavedRun): Promise<Body> {
+  if (saved?.values !== undefined) return bodyWith(subject, decodeValues(saved.values) as Values);
+  if (subject.source === undefined) return bodyWith(subject, subject.given!);
+  const found = saved?.foundWith && { faults: saved.foundWith, drawn: true };
+  const original = { ...plan, ...(saved && worldOf(saved)), jobsOnly: false, ...found };
+  const mayShrink = (runs: number): boolean => runs < (saved?.shrinkRuns ?? SHRINK_RUNS);
+  const drawn = saved === undefined ? subject : subjectOf(subject, saved);
+  const { values } = await runSeed(original, drawn, () => [muted()], { mayShrink }, saved && (saved.version ?? 1));
+  return bodyWith(subject, values);
+}
+
+/** The faults of a failed run as they are saved: one that did not strike need not strike in a replay. */
+export function faultsToSave({ faults, coverage }: Outcome): PlannedFault[] {
+  return faults.map((entry) => (coverage.hasStruck(entry.fault) ? entry : { ...entry, optional: true }));
+}
+
+/** Lists the faults that had to strike and did not. Undefined if there are none. */
+export function listUnstruck(faults: readonly PlannedFault[], coverage: RunCoverage): string | undefined {
+  const missed = faults.filter(({ fault, optional }) => optional !== true && !coverage.hasStruck(fault));
+  return missed.length === 0 ? undefined : missed.map((fault) => `"${formatFault(fault)}"`).join(" and ");
+}
+
+const POINTS_SHOWN = 12;
+const isReply = (kind: string): boolean => kind.startsWith("reply to ");
+
+/** Describes the saved faults that did not strike in a replay. Undefined if there are none. */
+export function describeUnstruck({ file, saved }: Regression, coverage: RunCoverage): string | undefined {
+  const names = listUnstruck(saved.faults, coverage);
+  if (names === undefined) return undefined;
+  const hints = saved.faults.flatMap(({ when, fault, optional }) => {
+    if (!("passes" in when) || optional === true || coverage.hasStruck(fault)) return [];
+    const kinds = coverage.passed.of(when.process);
+    if (kinds.has(when.passes)) return [];
+    const near = nearest(when.passes, [...kinds]);
+    // A fix often replaces the call with one of another name, such as a create with a multi.
+    const shown = near.length > 0 ? near : [...kinds].filter((kind) => isReply(kind) === isReply(when.passes));
+    const names = shown.slice(0, POINTS_SHOWN).map((kind) => JSON.stringify(kind));
+    if (shown.length > POINTS_SHOWN) names.push(`and ${shown.length - POINTS_SHOWN} more`);
+    return names.length === 0 ? [] : [` ${when.process} now passes ${names.join(", ")}.`];
+  });
+  return `${file} no longer tests what it found: ${names} did not strike.${[...new Set(hints)].join("")} In the file, name the call and the server that the code uses now, or add "optional": true to the fault`;
+}
+
+/** Prints nothing if the run passes. Throws if it fails, or if one of its faults no longer strikes. */
+export async function runRegression<Values>(
+  name: string,
+  plan: Omit<RunPlan, "seed">,
+  subject: Subject<Values>,
+  regression: Regression,
+): Promise<RunCoverage> {
+  const { file, saved } = regression;
+  const fixed = planOf(plan, saved);
+  const body = await bodyOf({ ...plan, seed: saved.seed }, subject, saved);
+  const { violation, coverage } = await runOnce(fixed, body, muted()).catch((error: unknown) => {
+    // The file may name a host that the test no longer has.
+    throw error instanceof RangeError ? new RangeError(`${file}: ${error.message}`, { cause: error }) : error;
+  });
+  const fails =
+    violation !== undefined || (isOfOtherBuild(saved) && (await findLatencySeed(fixed, body)) !== undefined);
+  if (fails) {
+    await replay(name, fixed, body).catch((error: unknown) => {
+      if (!(error instanceof SimulationError)) throw error;
+      const message = `${headlineOf(error.violation)}\n\nFound by the saved run ${file}.\n\n${error.message}`;
+      throw new SimulationError(message, error.violation, saved.seed, file);
+    });
+  }
+  // Code with state outside the seed may pass when repeated.
+  if (violation !== undefined) throw new SimulationError(headlineOf(violation), violation, saved.seed, file);
+  const advise = (text: string): void => void coverage.advisories.set(text, text);
+  if (withoutSeed(saved.test) !== withoutSeed(name))
+    advise(
+      `${file} is a run of "${saved.test}", and may test nothing here. If the test was renamed, change "test" in the file.`,
+    );
+  if (coverage.known !== undefined)
+    advise(`${file} ended with the known finding ${coverage.known}, so it did not pass.`);
+  const what = coverage.known === undefined ? describeUnstruck(regression, coverage) : undefined;
+  if (what === undefined) return coverage;
+  const property = "every saved fault strikes";
+  throw new SimulationError(`${property}: ${what}.`, { property, what, at: 0 }, saved.seed, file);
+}

@@ -1,0 +1,133 @@
+/** Executes the runs that a search plans, up to the first failure, which is shrunk, saved and reported. */
+import { inspect } from "node:util";
+import type { Millis } from "../../core/actor.ts";
+import { plural } from "../../sim/base/text.ts";
+import type { Coverage } from "./coverage.ts";
+import { faultsToSave } from "./regressions.ts";
+import { muted } from "../report/console-output.ts";
+import { explain } from "../report/explain.ts";
+import { decodeValues, encodeValues } from "../report/saved-run.ts";
+import { runChecks, selfCheck } from "../report/self-check.ts";
+import { saveWarning } from "./saved-warning.ts";
+import { ShrinkLimit } from "../report/shrink-limit.ts";
+import { isSameFailure, shrinkFaults } from "../report/shrink.ts";
+import type { Outcome, RunObserver } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { runOnce } from "../run/run.ts";
+import { FileHistory } from "../runtime/file-history.ts";
+import type { Subject } from "../search/values.ts";
+import { bodyWith, runSeed, SHRINK_RUNS } from "../search/values.ts";
+import type { RunningTest } from "../base/settings.ts";
+
+export interface Test<Values> {
+  readonly name: string;
+  /** The runner's test, for the command that replays a failure. */
+  readonly origin: RunningTest | undefined;
+  readonly plan: Omit<RunPlan, "seed">;
+  readonly subject: Subject<Values>;
+  /** It is one example of a fast-check property. */
+  readonly isExample: boolean;
+  readonly shrinkFor: Millis | undefined;
+  /** The files of its regressions and warnings, which a saved run must not replace. */
+  readonly keep: string[];
+  readonly coverage: Coverage;
+}
+
+/** The slow checks for real timers and shared promises run in the first 3 runs, and then in every 10th. */
+const WATCHED_FIRST = 3;
+const WATCHED_EVERY = 10;
+/** The fast-check properties whose first example has had the slow checks. */
+const watched = new Set<string>();
+
+/** Resolves with the number of runs. `nameOf` words the nth run for a report. */
+export async function runAll<Values>(
+  test: Test<Values>,
+  plans: Generator<RunPlan, void, Outcome>,
+  nameOf: (nth: number) => string = (nth) => `run ${nth}`,
+): Promise<number> {
+  const { name, plan, subject, isExample, coverage } = test;
+  const fileHistory = new FileHistory();
+  let nth = 1;
+  for (let next = plans.next(); next.done !== true; nth++) {
+    const { seed, learnedPeriod } = next.value;
+    // The checks are slow, and a fast-check property calls `simulate` for each of its examples.
+    const hasSlowChecks = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
+    if (isExample) watched.add(name);
+    const observers = (): RunObserver[] => [runChecks(fileHistory), ...(hasSlowChecks ? [selfCheck()] : [])];
+    const limit = new ShrinkLimit(test.shrinkFor);
+    const mayShrink = (runs: number): boolean => !limit.isReached || runs < SHRINK_RUNS;
+    const result = await runSeed({ ...plan, ...next.value }, subject, observers, { mayShrink, spend: limit.spend });
+    // An example of a fast-check property has values that the kit cannot save.
+    const isSaved = result.outcome.violation === undefined && !isExample;
+    const save = (error: string): string => saveWarning(test, { seed, learnedPeriod }, result, error);
+    coverage.add(result.outcome.coverage, isSaved ? save : () => `It occurred with seed ${seed}.`);
+    if (result.outcome.violation !== undefined)
+      throw await report(test, { ...plan, seed, learnedPeriod }, result, nameOf(nth));
+    next = plans.next(result.outcome);
+  }
+  return nth - 1;
+}
+
+async function report<Values>(
+  { name, origin, subject, isExample, shrinkFor, keep }: Test<Values>,
+  plan: RunPlan,
+  { values, outcome, foundWith, shrinking }: Awaited<ReturnType<typeof runSeed<Values>>>,
+  where: string,
+): Promise<Error> {
+  const { source } = subject;
+  const small = await shrinkFaults(plan, bodyWith(subject, values), outcome, new ShrinkLimit(shrinkFor));
+  const hasValues = source !== undefined || values !== undefined;
+  const shrunk = { ...plan, faults: small.faults, drawn: small.drawn };
+  let encoded = hasValues ? encodeValues(values) : undefined;
+  if (encoded !== undefined && typeof values === "object") {
+    // A saved copy is another object, and may have another prototype. The failure may depend on either.
+    const withCopy = await runOnce(shrunk, bodyWith(subject, decodeValues(encoded) as Values), muted());
+    if (!isSameFailure(withCopy, small)) encoded = undefined;
+  }
+  const scheduled = plural(outcome.faults.length, "scheduled fault");
+  const isSmaller = small.faults.length < outcome.faults.length;
+  const change = isSmaller ? `shrank ${scheduled} to ${small.faults.length}` : `kept ${scheduled}`;
+  const shrunkFrom = `${plural(small.tries, "more run")} ${change}`;
+  // Commands, `fc.gen()` and `fc.context()` print what a run did with them, which should be the reported run.
+  const shown = source === undefined ? values : source.copy(values);
+  if (!Object.is(shown, values)) await runOnce(shrunk, (world) => subject.body(world, shown), muted());
+  const notes = [
+    `Found in ${where}, with seed ${plan.seed}${small.tries === 0 ? "" : `; ${shrunkFrom}`}.`,
+    ...(hasValues ? [`Values: ${source?.describe(shown) ?? inspect(values, { depth: 5 })}`] : []),
+    ...(shrinking?.tried.length ? [["Values that were tried:", ...shrinking.tried].join("\n")] : []),
+    ...describeCutShort(shrinking?.isCutShort === true, small.isCutShort && shrinkFor !== 0),
+    ...(source?.warnings ?? []),
+    ...outcome.coverage.notes,
+  ];
+  if (encoded === undefined && source === undefined && (isExample || hasValues)) {
+    notes.push(
+      "The saved run has the faults but no other generated values. To replay those, use forAll from vivarium/testing/fast-check, or pass plain data in the option values.",
+    );
+  }
+  const { example } = subject;
+  // Generated values that cannot be saved are generated and shrunk again.
+  const again = shrinking && {
+    ...(foundWith !== undefined && { foundWith }),
+    shrinkRuns: shrinking.runs,
+    ...(example !== undefined && { example }),
+  };
+  return explain(
+    shrunk,
+    bodyWith(subject, values),
+    { ...small, faults: faultsToSave(small) },
+    {
+      name,
+      test: origin,
+      notes,
+      values: encoded === undefined ? (again ?? {}) : { values: encoded },
+      isRepeated: !outcome.drawn || small.faults !== outcome.faults,
+      keep,
+    },
+  );
+}
+
+function describeCutShort(values: boolean, faults: boolean): string[] {
+  const what = [...(values ? ["values"] : []), ...(faults ? ["faults"] : [])].join(" and ");
+  const advice = "To go on, give it more real time with the option shrinkFor (milliseconds), or set that to Infinity.";
+  return what === "" ? [] : [`Shrinking stopped at its limit, so the ${what} may not be the smallest. ${advice}`];
+}

@@ -1,0 +1,285 @@
+/**
+ * `simulate`: runs a test against a simulated ensemble, seed after seed. The first failure is shrunk, reported and
+ * saved. Faults are generated ("drawn") from the seed, or "placed" by a search at points in a process, such as its
+ * requests.
+ */
+import { KINDS_BY_NAME } from "../faults/point-faults.ts";
+import { Prng } from "../../core/base/prng.ts";
+import { readBackup } from "../backend/backup.ts";
+import type { Summary } from "./coverage.ts";
+import { Coverage } from "./coverage.ts";
+import { GENERATED, scaled } from "../faults/faults.ts";
+import type { Caller, SimulateOptions } from "./options.ts";
+import { validateOptions } from "./options.ts";
+import { failingOn } from "../properties/properties.ts";
+import type { Regression } from "./regressions.ts";
+import { bodyOf, describeUnstruck, planOf, readRegressions, runRegression, subjectOf, toPath } from "./regressions.ts";
+import type { Test } from "./run-all.ts";
+import { runAll } from "./run-all.ts";
+import { currentTest } from "../platform/current-test.ts";
+import { prepareTestRunner } from "../runners/prepare.ts";
+import { printWarning } from "../platform/print.ts";
+import { missingInternals } from "../platform/vitest.ts";
+import { warnIfTestEnds } from "../runners/test-end.ts";
+import { isDrawn } from "../run/schedule.ts";
+import { Search } from "../search/search.ts";
+import type { ValueSource } from "../search/values.ts";
+import { runsNear } from "../search/nearby.ts";
+import { replay } from "../report/explain.ts";
+import { readRun } from "../report/saved-run.ts";
+import { SimulationError } from "../report/simulation-error.ts";
+import type { Body } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { FAULT_PERIOD } from "../run/run.ts";
+import { keepDate } from "../runtime/globals.ts";
+import { callers, realProcess } from "../platform/platform.ts";
+import { running } from "../runtime/process-actor.ts";
+import { toSeed } from "../base/seeds.ts";
+import type { Settings } from "../base/settings.ts";
+import { readSettings, withoutSeed } from "../base/settings.ts";
+import { Intended } from "../warnings/intended.ts";
+import { describeProgress, errorOf, failureOf } from "./verdict.ts";
+import type { World } from "../world/world.ts";
+
+const RUNS = 100;
+const EXHAUSTIVE_RUNS = 10_000;
+const warned = new Set<string>();
+
+/**
+ * Runs `body` against a simulated ensemble once per seed, with faults. Resolves with what the runs exercised. At the
+ * first violation it shrinks the faults, saves the run in `.vivarium`, and rejects with a {@link SimulationError}.
+ * A body that returns false fails its run. Rejects with a TypeError for an invalid option.
+ *
+ * Inside a fast-check property it resolves with undefined, because fast-check takes an object for a failure.
+ */
+export async function simulate<Values = undefined>(
+  options: SimulateOptions<Values>,
+  body: (world: World, values: Values) => unknown,
+): Promise<Summary & void> {
+  const isExample =
+    GENERATED.has(options?.faults as object) ||
+    callers(30).some((site) => /node_modules.*fast-check[/\\]lib/.test(site));
+  const judged = typeof body === "function" ? failingOn((result) => result === false, body) : body;
+  const summary = await runTest(options, judged, {
+    isExample,
+    caller: { name: "simulate", options: [] },
+  });
+  return (isExample ? undefined : summary) as Summary & void;
+}
+
+interface Call<Values> {
+  readonly caller: Caller;
+  /** The call is one example of a fast-check property, so its coverage says little. */
+  readonly isExample?: boolean;
+  readonly source?: ValueSource<Values>;
+}
+
+export async function runTest<Values>(
+  options: SimulateOptions<Values>,
+  body: (world: World, values: Values) => unknown,
+  call: Call<Values>,
+): Promise<Summary> {
+  if (running() !== undefined) throw new Error("a simulation cannot run in a process of another one");
+  keepDate();
+  validateOptions(options, body, FAULT_PERIOD, call.caller);
+  prepareTestRunner();
+  const { name = currentTest()?.name ?? "simulation", failOnWarning = readSettings(process.env).failOnWarning } =
+    options;
+  const intended = new Intended(options.intended);
+  const ended = warnIfTestEnds({ name, caller: call.caller.name, intended, failOnWarning });
+  try {
+    return await runValidated({ ...options, failOnWarning }, body, call, intended);
+  } finally {
+    ended();
+    warn("vitest", intended.filter(missingInternals));
+  }
+}
+
+async function runValidated<Values>(
+  options: SimulateOptions<Values>,
+  body: (world: World, values: Values) => unknown,
+  { isExample = false, source }: Call<Values>,
+  intended: Intended,
+): Promise<Summary> {
+  const test = currentTest();
+  const {
+    name = test?.name ?? "simulation",
+    exhaustive = false,
+    runs = exhaustive ? EXHAUSTIVE_RUNS : RUNS,
+    seed: first = 1,
+    shrinkFor,
+    real,
+    failOnWarning = false,
+    strict = failOnWarning,
+    values: given,
+    regressions: files = [],
+    nearRegressions = 0,
+    runFor = Infinity,
+    backup,
+    intended: _,
+    ...rest
+  } = options;
+  const began = performance.now();
+  const isOutOfTime = (): boolean => performance.now() - began >= runFor;
+  const plan = {
+    ...rest,
+    around: source?.around,
+    ...(backup !== undefined && (await readBackup(toPath(backup), rest.config))),
+  };
+  if (typeof plan.faults?.[0] === "string")
+    plan.faults = (plan.faults as string[]).flatMap((fault) => KINDS_BY_NAME.get(fault) ?? fault);
+  const settings = readSettings(process.env);
+  // Not an import, which jest would replace by a test's mock.
+  if (settings.startedFile !== undefined)
+    realProcess.getBuiltinModule("node:fs").writeFileSync(settings.startedFile, "");
+  const { nth, of } = settings.shard;
+  const from = settings.seed ?? toSeed(first);
+  const requested = options.runs === 1 ? undefined : settings.runs;
+  const limit = requested ?? (runFor < Infinity ? (options.runs ?? Infinity) : undefined);
+  const kind = settings.real ?? real;
+  const coverage = new Coverage(plan.known, intended);
+  const subject = { body, source, given };
+  const regressions = readRegressions(files);
+  const examples = Array.from({ length: source?.examples ?? 0 }, (_, example) => ({ ...subject, example }));
+
+  const finish = (hasAllRuns: boolean): Summary => {
+    for (const warning of source?.warnings ?? []) coverage.advise(warning);
+    const { summary } = coverage;
+    if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);
+    const failure = failureOf(coverage, {
+      strict,
+      failOnWarning,
+      isExample,
+      hasAllRuns,
+      isReal: kind !== undefined,
+      isOutOfTime: isOutOfTime(),
+    });
+    if (failure !== undefined) throw errorOf(failure, summary, from);
+    warn("vitest", intended.filter(missingInternals));
+    // Other seeds may need an unused entry, so it fails no test.
+    const warnings = [...summary.warnings, ...(hasAllRuns && !isExample && of === 1 ? intended.describeUnused() : [])];
+    if (!isExample || kind !== undefined) warn(name, warnings);
+    else {
+      warn(name, coverage.notes);
+      for (const { key, text } of coverage.findings.certain) warnOnce(name, text, key);
+    }
+    return { ...summary, warnings };
+  };
+
+  const replayed = savedRunToReplay(
+    settings.replay,
+    name,
+    test?.runner === "jest" ? (options.name ?? "simulation") : name,
+  );
+  // A replay is asked for to see the failure, also a known one.
+  if (replayed !== undefined) plan.known = [];
+  if (kind !== undefined) {
+    const { simulateForReal } = await import("./real-run.ts");
+    const savedRuns = replayed === undefined ? [...regressions.map((one) => one.saved), undefined] : [replayed.saved];
+    const real = { kind, coverage, slower: settings.slower ?? 1 };
+    for (const one of replayed === undefined ? examples : []) {
+      const seed = from + one.example;
+      await simulateForReal(name, { ...plan, seed }, () => bodyOf({ ...plan, seed }, one), { ...real, seeds: [seed] });
+    }
+    for (const saved of savedRuns) {
+      const fixed = saved === undefined ? { ...plan, seed: from } : planOf(plan, saved);
+      const seeds = seedsOfShard(
+        fixed.seed,
+        (saved === undefined ? limit : requested) ?? 1,
+        settings.shard,
+        isOutOfTime,
+      );
+      const bodyFor = (seed: number): Promise<Body> => bodyOf({ ...plan, seed }, subject, saved);
+      await simulateForReal(name, fixed, bodyFor, { ...real, seeds });
+    }
+    if (nearRegressions > 0) coverage.advise("nearRegressions needs simulated servers, whose runs repeat exactly.");
+    return finish(false);
+  }
+  if (replayed !== undefined) {
+    const { saved } = replayed;
+    const run = await replay(name, planOf(plan, saved), await bodyOf({ ...plan, seed: saved.seed }, subject, saved));
+    const what = describeUnstruck(replayed, run);
+    if (what !== undefined && !intended.silences(`${what}.`)) {
+      const property = "no warnings";
+      if (strict) throw new SimulationError(`${property}: ${what}.`, { property, what, at: 0 }, saved.seed, undefined);
+      run.notes.add(`${what}.`);
+      warn(name, [`${what}.`]);
+    }
+    coverage.add(run);
+    // One run says as little about coverage as one example does.
+    const oneRun = { isExample: true, hasAllRuns: false, isReal: false, isOutOfTime: false };
+    const failure = failureOf(coverage, { ...oneRun, strict: false, failOnWarning });
+    if (failure !== undefined) throw errorOf(failure, coverage.summary, saved.seed);
+    for (const { key, text } of coverage.findings.certain) warnOnce(name, text, key);
+    return coverage.summary;
+  }
+  for (const regression of regressions) coverage.add(await runRegression(name, plan, subject, regression));
+
+  // With concurrent tests, the runner's current test may be another one.
+  const origin = options.name === undefined ? test : test && { ...test, name: undefined };
+  const keep = regressions.map(({ file }) => file);
+  const prepared: Test<Values> = { name, origin, plan, subject, isExample, shrinkFor, keep, coverage };
+  const shareOf = (count: number): number => Math.max(0, Math.ceil((count - nth + 1) / of));
+  for (const { file, saved } of regressions) {
+    const plans = runsNear(saved, plan, shareOf(nearRegressions), new Prng(from + nth).fork("near"));
+    await runAll({ ...prepared, subject: subjectOf(subject, saved) }, plans, (nth) => `run ${nth} near ${file}`);
+  }
+  for (const one of examples)
+    await runAll({ ...prepared, subject: one }, only({ seed: from + one.example }), () => `examples.${one.example}`);
+
+  const period = plan.faultPeriod ?? plan.troubleFor;
+  const isGenerated = isDrawn(plan.faults);
+  const search = new Search({
+    first: from + nth - 1,
+    step: of,
+    count: shareOf((limit ?? runs) - examples.length),
+    isOutOfTime,
+    isGenerated,
+    mayPartition: (plan.faults as readonly unknown[] | undefined)?.includes("partition") ?? true,
+    isExhaustive: exhaustive,
+    needsEverySeed: !isGenerated && options.runs !== undefined,
+    period: period ?? scaled(FAULT_PERIOD, plan),
+    isPeriodSet: period !== undefined,
+  });
+  const searched = await runAll(prepared, search.runs());
+  const hasAllRuns = searched + examples.length >= runs || search.isComplete;
+  coverage.isCutShort = !hasAllRuns && isOutOfTime();
+  coverage.addSearch(search);
+  return finish(hasAllRuns);
+}
+
+function* only(plan: RunPlan): Generator<RunPlan, void, unknown> {
+  yield plan;
+}
+
+/** `formerName`: format 1 had no test names under jest. */
+function savedRunToReplay(file: string | undefined, name: string, formerName: string): Regression | undefined {
+  if (file === undefined) return undefined;
+  const saved = readRun(file);
+  if (withoutSeed(saved.test) === withoutSeed(name) || (saved.version === undefined && saved.test === formerName))
+    return { file, saved };
+  printWarning(`${file} is a run of "${saved.test}". This is "${name}": not replaying it.`);
+  return undefined;
+}
+
+/** Prints each warning once for a test. */
+function warn(name: string, warnings: readonly string[]): void {
+  for (const warning of warnings) warnOnce(name, warning, warning);
+}
+
+function warnOnce(name: string, warning: string, key: string): void {
+  if (!warned.has(`${name} ${key}`)) printWarning(`vivarium: ${name}: ${warning}`);
+  warned.add(`${name} ${key}`);
+}
+
+function* seedsOfShard(
+  first: number,
+  count: number,
+  { nth, of }: Settings["shard"],
+  isOutOfTime: () => boolean,
+): Iterable<number> {
+  for (let seed = first + nth - 1; seed < first + count; seed += of) {
+    yield seed;
+    if (isOutOfTime()) return;
+  }
+}

@@ -1,0 +1,55 @@
+/** The options of one run of a simulated test. */
+import type { Millis } from "../../core/actor.ts";
+import type { PlannedFault } from "../faults/faults.ts";
+import type { KnownFinding } from "../base/known.ts";
+import type { RunSearch } from "../faults/run-search.ts";
+import type { BackendOptions } from "../backend/simulated.ts";
+
+export interface RunPlan extends BackendOptions {
+  /**
+   * An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`.
+   *
+   * Besides the names in docs/testing.md, there are two more: `latency` allows `slow`, and `delay` allows both `pause`
+   * and `slow`.
+   *
+   * With generated faults, the servers remove empty containers and expired TTL nodes within about a second.
+   * `config.containerCheckInterval` changes that interval.
+   */
+  readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
+  /** The schedule in `faults` was generated in an earlier run, and becomes active at the same moment as in that run. */
+  readonly drawn?: boolean;
+  /** How long faults are injected before they heal. Default: as long as the code under test works, from 3000 on. */
+  readonly faultPeriod?: Millis;
+  /** The period that the search has chosen in place of the default. */
+  readonly learnedPeriod?: Millis | undefined;
+  /** @deprecated Use `faultPeriod`. */
+  readonly troubleFor?: Millis;
+  /** How long after the fault period all processes must have finished. Default 30000. */
+  readonly doneWithin?: Millis;
+  /** The longest session that the servers grant. Generated faults and default time limits scale with it. Default 2000. */
+  readonly sessionTimeout?: Millis;
+  /**
+   * Findings that end their run without failing the test: text in the first line of the report, or a pattern for it.
+   *
+   * An entry of `known` must begin to match in the first line of the report. The match may go on into the next lines.
+   *
+   * A condition of `eventually` that returns false gives the same report whatever the cause. To tell causes apart,
+   * throw a specific error instead. The kit still retries the condition, and reports the last error.
+   */
+  readonly known?: readonly KnownFinding[];
+  /** Native addons that processes may call although they can open sockets, by package name. */
+  readonly allowAddons?: readonly string[];
+  /** Daemons do not prolong the run. Used by `vivarium torture` and by saved runs of format 1. */
+  readonly jobsOnly?: boolean;
+  /** Keeps the servers' default, long interval for removing empty containers. For saved runs of formats 1 and 2. */
+  readonly keepsContainers?: boolean;
+  /** Faults that strike after the fault period do not prolong it again. For saved runs of formats 1 to 3. */
+  readonly prolongsOnce?: boolean;
+  /** Vivarium's client waits for a random delay before it fails over. For saved runs of formats 1 to 4. */
+  readonly delaysFailover?: boolean;
+  /** The description of an error that fails the run although its process has `restartAfter`. For the saved run of a warning. */
+  readonly fatalError?: string | undefined;
+  readonly search?: RunSearch | undefined;
+  /** Surrounds every run, also those that shrink or repeat a failure. */
+  readonly around?: (<Result>(run: () => Promise<Result>) => Promise<Result>) | undefined;
+}

@@ -1,0 +1,137 @@
+/** Counts what one run exercised. A fault is "armed" while it waits for its trigger, and has "struck" once it is injected. */
+import { DefaultMap } from "../../sim/base/default-map.ts";
+import { formatFault } from "../../sim/faults/table.ts";
+import type { Contacts } from "./unconnected.ts";
+import type { RunPlan } from "./plan.ts";
+import { Timing } from "./timing.ts";
+import type { Tappable } from "../../sim/wire/tap.ts";
+import { RunFindings } from "../warnings/findings.ts";
+import type { Millis } from "../../core/actor.ts";
+import { DEFAULT_SESSION } from "../faults/faults.ts";
+import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
+
+/** Something that should happen in at least one run. */
+export interface Goal {
+  readonly kind: "fault" | "optional fault" | "sometimes" | "assertion" | "property" | "result" | "start";
+  readonly name: string;
+  /** The message if it never happens. */
+  readonly unmet: string;
+  /** What to do then, provided that the test has had its runs. */
+  readonly advice?: string | undefined;
+  reached: boolean;
+  /** If no run reaches it, it also fails a test that has had fewer runs than it asks for. */
+  isRequired?: () => boolean;
+  /** Asked only if no run has reached it. If false, the test does not have this goal. */
+  applies?: () => boolean;
+  /** The fault was to cut a connection, but there was none. */
+  missed?: boolean;
+}
+
+export class RunCoverage {
+  readonly goals: Map<string, Goal> = new Map();
+  readonly faults: string[] = [];
+  /** Unexpected conditions, shown as warnings or in the failure report. */
+  readonly notes: Set<string> = new Set();
+  /** Warnings that a sound test may get too, by a key that is the same for similar ones. */
+  readonly advisories: Map<string, string> = new Map();
+  readonly findings: RunFindings = new RunFindings();
+  /** The warning that a fault of the test did not last as written. */
+  cutShort: string | undefined;
+  contacts: Contacts | undefined;
+  /** The entry of the option `known` that ended the run. */
+  known: string | undefined;
+  readonly timing: Timing = new Timing();
+  expiries = 0;
+  /** Of all processes, restarts included. */
+  starts = 0;
+  restarts = 0;
+  excusedErrors = 0;
+  hash = 0;
+  hasGeneratedFaults = false;
+  /** A process made a request to a server or another process before the faults healed. */
+  hasCalls = false;
+  /** The faults that the test kit has generated, unlike those that the test wrote. */
+  readonly generated: Set<Fault> = new Set();
+  /** The number of generated faults whose fault point was reached. */
+  placed = 0;
+  /** The fault objects whose kinds are listed in `faults`. */
+  readonly hits: Set<Fault> = new Set();
+  /** The kinds of point that each process passed while a fault waited for a point. */
+  readonly passed: DefaultMap<string, Set<string>> = new DefaultMap(() => new Set());
+  readonly #armed = new Map<Fault, Goal[]>();
+  readonly #cuts = new Map<string, Goal[]>();
+  readonly #uncounted = new Set<Fault>();
+  readonly #copies = new Map<Fault, Fault>();
+
+  get hasFaults(): boolean {
+    return this.faults.length + this.expiries > 0;
+  }
+
+  /** Each use of a fault that the test wrote gets a copy, so that it is tracked on its own. */
+  copyOf(fault: Fault): Fault {
+    this.#copies.set(fault, { ...fault });
+    return this.#copies.get(fault)!;
+  }
+  hasStruck(fault: Fault): boolean {
+    return fault.kind === "heal" || this.hits.has(this.#copies.get(fault) ?? fault);
+  }
+
+  /** `key` identifies the goal across runs. */
+  goal(kind: Goal["kind"], name: string, unmet: string, advice?: string, key: string = name): Goal {
+    const id = `${kind} ${key}`;
+    if (!this.goals.has(id)) this.goals.set(id, { kind, name, unmet, advice, reached: false });
+    return this.goals.get(id)!;
+  }
+
+  /** Tracks a fault that the test armed. `site` is the line that armed it; its numbers and servers may vary by seed. */
+  arm(scheduled: ScheduledFault, site: string, optional: boolean): void {
+    const name = formatFault(scheduled);
+    const json = JSON.stringify(scheduled).replace(/"server\d+"/g, "server");
+    const goal = this.goal(
+      optional ? "optional fault" : "fault",
+      name,
+      `"${name}" never struck`,
+      "Correct its trigger, make the run last until then, or mark it with optional: true",
+      `${site} ${json.replace(/:-?[\d.]+/g, "")}`,
+    );
+    // The same cut armed for each server counts as one: a client is connected to only one of them.
+    const group = this.#cuts.get(json) ?? [];
+    if (scheduled.fault.kind === "cut") this.#cuts.set(json, group);
+    group.push(goal);
+    this.#armed.set(scheduled.fault, group);
+  }
+
+  /** Excludes a fault from the counts. Used for the crash that implements a process's own exit. */
+  uncounted(fault: Fault): Fault {
+    this.#uncounted.add(fault);
+    return fault;
+  }
+
+  /** `scheduled`: the same fault before its roles were resolved. */
+  struck(fault: Fault, network: Tappable, scheduled: Fault = fault): void {
+    if (this.#uncounted.has(fault)) return;
+    const isHit =
+      fault.kind !== "cut" ||
+      [...network.standing()].some(({ host, peer }) => host.name === fault.from && peer?.host.name === fault.to);
+    for (const goal of this.#armed.get(scheduled) ?? []) goal[isHit ? "reached" : "missed"] = true;
+    if (!isHit || fault.kind === "heal") return;
+    this.faults.push(fault.kind);
+    this.hits.add(fault).add(scheduled);
+  }
+
+  sessionOpened(requested: Millis, granted: Millis, { config, sessionTimeout, faults }: RunPlan): void {
+    const advice = (timeout: Millis): string => `pass sessionTimeout: ${timeout} to simulate`;
+    if (requested > granted && config?.maxSessionTimeout === undefined) {
+      this.notes.add(
+        `A client asked for a session timeout of ${requested} ms and got ${granted} ms, the servers' maxSessionTimeout. To grant it and scale the faults to it, ${advice(requested)}.`,
+      );
+    } else if (
+      granted >= 2 * (sessionTimeout ?? DEFAULT_SESSION) &&
+      (faults === undefined || typeof faults[0] === "string")
+    ) {
+      this.notes.add(
+        `Generated faults are too short to expire a session of ${granted} ms. To scale them, ${advice(granted)}.`,
+      );
+    }
+  }
+}

@@ -1,0 +1,92 @@
+/** Measures how one run uses time: how long its jobs work, and which timers its processes wait for. */
+import type { Millis } from "../../core/actor.ts";
+import type { CallPoint } from "../../sim/faults/when.ts";
+import { POLL_MAX } from "../runtime/timers.ts";
+import { TEST } from "../process/simulated-process.ts";
+import { durationOf } from "../faults/written-faults.ts";
+import type { RunView } from "./run-view.ts";
+import type { Fault } from "../../sim/faults/table.ts";
+
+/** The faults that have struck, and those that the test has not written. */
+type Faults = { readonly hits: Iterable<Fault>; readonly generated: { has(fault: Fault): boolean } };
+
+export interface Timeout {
+  readonly when: CallPoint;
+  readonly role: string;
+  readonly delay: Millis;
+  /** The world's time when it was set. */
+  readonly at: Millis;
+  readonly isAfterFault: boolean;
+  /** The call that it limits; empty if it was only cancelled. */
+  readonly call: string;
+  /** The hosts that its process waits for. */
+  readonly peers: readonly string[];
+}
+
+export interface PendingTimer {
+  /** The role of the process that set it. */
+  readonly role: string;
+  readonly delay: Millis;
+  /** The process is a service, so the run does not wait for the timer. */
+  readonly isOfService: boolean;
+}
+
+/** Times count from the start of the fault period. */
+export class Timing {
+  /** When the body and all jobs had finished. With services, not before the end of the fault period. */
+  workedFor: Millis = 0;
+  /** When the last process was first started. */
+  lastStart: Millis = 0;
+  hasServices = false;
+  /** The periodic timers, and those that keep a process running, at the healing and at the end of the run. */
+  readonly timers: PendingTimer[] = [];
+  /** The other timers of services: one-time timers on which their code has called `unref`. */
+  readonly backgroundTimers: PendingTimer[] = [];
+  /** The test may expect faults to have healed after the default period, so a longer one could fail it wrongly. */
+  countsOnHealing = false;
+  /** The world's time at the start of the fault period. */
+  from: Millis = 0;
+  /** The world's time when the faults first healed. */
+  firstHealedAt: Millis = Infinity;
+  /** The timeouts that processes set until then. */
+  readonly timeouts: Map<CallPoint, Timeout> = new Map();
+  #lastDeadline: Millis = 0;
+
+  processStarted(now: Millis): void {
+    this.lastStart = now - this.from;
+  }
+  /** The body waits for a condition with a time limit of its own choice. */
+  bodyWaitsUntil(deadline: Millis): void {
+    this.#lastDeadline = Math.max(this.#lastDeadline, deadline);
+  }
+
+  /** The body sleeps or has set a time limit, so it may expect the faults to have healed. */
+  isBodyTimed({ now, testActor }: RunView): boolean {
+    const sleeps = [...testActor.timers].some(({ ref, delay }) => ref && delay > POLL_MAX);
+    return sleeps || this.#lastDeadline > now;
+  }
+
+  noteTimers(runner: RunView): void {
+    for (const { process, role, isService } of runner.supervisors) {
+      if (role === TEST || !process.actor!.alive || (process.ended && !isService)) continue;
+      for (const { delay, ref, every, isBackground } of process.actor!.timers) {
+        if (ref || every !== undefined) this.timers.push({ role, delay, isOfService: isService });
+        else if (isService && isBackground === true) this.backgroundTimers.push({ role, delay, isOfService: true });
+      }
+    }
+  }
+
+  /** Called when the body and all jobs have finished. */
+  noteEnd(runner: RunView & { readonly coverage: Faults }, defaultPeriod: Millis): void {
+    this.workedFor = runner.now - this.from;
+    this.hasServices = runner.supervisors.some(({ isService }) => isService);
+    const { timers, now } = runner.testActor;
+    const waitedUntil = Math.max(this.#lastDeadline, runner.now - (now - timers.wokeAt)) - this.from;
+    const { hits, generated } = runner.coverage;
+    // A body that sleeps only to start a process later checks nothing at a set time.
+    this.countsOnHealing =
+      waitedUntil > Math.max(defaultPeriod - 1, this.lastStart + 1) ||
+      runner.healedAt - this.from < defaultPeriod ||
+      [...hits].some((fault) => !generated.has(fault) && durationOf(fault, runner.clients) > defaultPeriod);
+  }
+}
