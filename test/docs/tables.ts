@@ -12,6 +12,7 @@ import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../../sim/scenario/scenario.ts";
 import { plain } from "../../sim/base/schema.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
+import { WARNINGS } from "../../testing/warnings/table.ts";
 import { MODES } from "../../torture/modes.ts";
 import { EXPLAINED, NOT_SENT } from "../campaigns/differential/explained.ts";
 import { COMMANDS } from "./commands.ts";
@@ -29,6 +30,7 @@ export const PAGES = [
   "docs/scenarios.md",
   "docs/torture.md",
   "docs/undo.md",
+  "docs/warnings.md",
 ];
 
 const NOT_IN_APACHE = " (not in Apache)";
@@ -59,6 +61,7 @@ const PARTS: Readonly<Record<string, () => string>> = {
       "</details>",
     ].join("\n\n");
   },
+  ...Object.fromEntries(Object.entries(WARNINGS).map(([level, rows]) => [level, () => warningTable(rows)])),
   import: () => table(["The node", "Kind", "Action", "Other actions"], importRows()),
   decisions: () =>
     table(
@@ -261,4 +264,13 @@ function escape(cell: string): string {
 
 function code(text: string): string {
   return `\`${text}\``;
+}
+
+function warningTable(rows: Readonly<Record<string, readonly string[]>>): string {
+  const shown = (template: string): string =>
+    template.replace(/\[.*?]/g, "").replace(/<(\w+)>/g, (_, name: string) => name.toUpperCase());
+  return table(
+    ["Id", "Message", "Remedy"],
+    Object.entries(rows).map(([id, texts]) => [code(id), ...texts.map(shown)]),
+  );
 }

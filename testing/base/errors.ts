@@ -14,8 +14,6 @@ export class ProcessExit extends Error {
 
 export const SHARED_CLIENT =
   "this client was opened by another process or run: open one in each process, or give each its own modules with the option freshModules or by starting it from a module";
-export const SHARED_MODULE =
-  "The module is shared by all processes and runs: start each process from a module, or import it with load";
 /** The assertion that the Node client hits when it is used with another process's clock. */
 const OTHER_CLOCK = "the monotonic clock never goes back";
 

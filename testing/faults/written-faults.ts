@@ -5,6 +5,8 @@ import { kindOf } from "../../sim/faults/table.ts";
 import type { FaultLog, Strike } from "../../sim/faults/fault-log.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
 
 /** How long a fault lasts unless it is healed. The healing starts the servers that are down, but not `processes`. */
 export function durationOf(fault: Fault, processes: readonly string[]): Millis {
@@ -12,7 +14,7 @@ export function durationOf(fault: Fault, processes: readonly string[]): Millis {
   return "down" in fault && !processes.includes(fault.host) ? fault.down : 0;
 }
 
-const quote = (fault: Fault): string => `"${kindOf(fault).format(fault)}"`;
+const format = (fault: Fault): string => kindOf(fault).format(fault);
 const toMillis = (time: Micros): Millis => Math.floor(time / MICROS_PER_MILLI);
 
 export class WrittenFaults {
@@ -26,25 +28,25 @@ export class WrittenFaults {
   }
 
   /** Call it at every fault. Returns a warning if the fault overlaps with another at the cost of a written one. */
-  struck(isWritten: boolean): string | undefined {
+  struck(isWritten: boolean): Warning | undefined {
     const strike = this.#log().strikes.at(-1)!;
     const { fault, during, dueUntil } = strike;
     if (isWritten) {
       this.#written.add(strike);
       if (during === undefined || dueUntil <= during.until) return undefined;
-      return `${quote(fault)} had no effect, because it struck during ${quote(during.fault)}. Only a running host can be paused.`;
+      return warning("pause-without-effect", { fault: format(fault), other: format(during.fault) });
     }
     if (fault.kind !== "crash") return undefined;
     const ended = [...this.#written].find((one) => one.endedBy === strike && one.dueUntil > dueUntil);
-    if (ended === undefined) return undefined;
-    return `${quote(ended.fault)} was ended early by the generated fault ${quote(fault)}. To let it last, leave "crash" out of faults.`;
+    return ended && warning("fault-ended-by-crash", { fault: format(ended.fault), crash: format(fault) });
   }
 
   /** The warning for a run that ends now, if one of `services` has yet to restart or resume. */
-  describeUnfinished(from: Millis, services: readonly string[]): string | undefined {
+  describeUnfinished(from: Millis, services: readonly string[]): Warning | undefined {
     for (const { fault, until } of this.#active) {
+      const needed = periodFor(from, toMillis(until));
       if ((fault.kind === "pause" || fault.kind === "crash") && until < Infinity && services.includes(fault.host))
-        return `The run ended during ${quote(fault)}, so ${fault.host} never ran again. To test its recovery, set faultPeriod: ${periodFor(from, toMillis(until))}.`;
+        return warning("fault-outlasts-run", { fault: format(fault), host: fault.host, needed });
     }
     return undefined;
   }
@@ -63,17 +65,15 @@ export class WrittenFaults {
    * The warning for a healing at `now`. A fault of infinite length is meant to last until then. `from`: the start of
    * the fault period, if its end is the reason.
    */
-  describeCutShort(now: Millis, from: Millis | undefined): string | undefined {
+  describeCutShort(now: Millis, from: Millis | undefined): Warning | undefined {
     const [last] = this.#healable
       .map(({ fault, at, until }) => ({ fault, at: toMillis(at), until: toMillis(until) }))
       .filter(({ until }) => until > now && until < Infinity)
       .sort((a, b) => b.until - a.until);
     if (last === undefined) return undefined;
-    const why =
-      from === undefined
-        ? "because all processes had finished. To let it last, sleep in the body until it ends, within faultPeriod"
-        : `with the fault period. To let it last, set faultPeriod: ${periodFor(from, last.until)}`;
-    return `${quote(last.fault)} ended after ${now - last.at} ms, ${why}. If it should last until the healing, give it the length Infinity.`;
+    const facts = { fault: format(last.fault), time: now - last.at };
+    if (from === undefined) return warning("fault-outlasts-work", facts);
+    return warning("fault-outlasts-period", { ...facts, needed: periodFor(from, last.until) });
   }
 }
 

@@ -3,6 +3,8 @@ import { describeError, isError, ProcessExit } from "../base/errors.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { kindOfText } from "../runtime/points.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
 
 /** The property of a saved run that shows such an error. */
 export const EXPLAINED = "every error is explained";
@@ -17,26 +19,17 @@ interface HiddenError {
   readonly facts: string | undefined;
 }
 
-export function describeHidden({ process, role, thrown, culprit, facts }: HiddenError): {
-  readonly key: string;
-  readonly text: string;
-  readonly formerText: string | undefined;
-  readonly error: string;
-} {
+export function describeHidden({ process, role, thrown, culprit, facts }: HiddenError): Warning {
   const error = describeWithin(thrown, culprit);
-  const hasFaults = facts !== undefined;
   const place = [culprit, thrown].map((one) => placeIn(mapStack(isError(one) ? (one.stack ?? "") : ""))).find(Boolean);
-  const what = hasFaults ? `died ${facts}, and was restarted` : "died without any fault, and restartAfter hid it";
-  const remedy =
-    thrown instanceof ProcessExit
-      ? "Let the error behind the exit end the process instead, so that the kit can see it."
-      : `Handle the error, or make it an assertion to fail the run.${hasFaults ? " If another error has led to it, pass that one as its cause." : ""}`;
+  const when = facts === undefined ? "without any fault, and restartAfter hid it" : `${facts}, and was restarted`;
+  const id = thrown instanceof ProcessExit ? "hidden-exit" : facts === undefined ? "hidden-error" : "unexplained-error";
   // One line may throw for many names and numbers, but a library's call may fail with several codes.
   const { code } = Object(culprit) as { readonly code?: unknown };
   const key = place === undefined ? `${role} ${kindOfText(error)}` : `${place} ${String(code)}`;
-  const details = `${error}${place === undefined ? "" : `, at ${place}`}. ${remedy}`;
-  const formerText = facts && `${process} died of an error that no fault explains, and was restarted: ${details}`;
-  return { key, error, text: `${process} ${what}: ${details}`, formerText };
+  const worded = (when: string): Warning => warning(id, { name: process, when, error, place }, key);
+  const formerText = facts && worded("of an error that no fault explains, and was restarted").text;
+  return { ...worded(when), error, formerText };
 }
 
 /** Describes `thrown` so that its part `culprit` shows. */

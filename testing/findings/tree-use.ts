@@ -2,7 +2,7 @@
  * Notices a condition that cannot see the tree change: it uses a Map that `world.tree` returned earlier, or it never
  * looks into the Map, as with `Object.values(world.tree())`.
  */
-import type { RunFindings } from "../warnings/findings.ts";
+import type { RunWarnings } from "../warnings/collect.ts";
 
 const MEMBERS = ["get", "has", "size", "keys", "values", "entries", "forEach"];
 
@@ -10,13 +10,13 @@ const MEMBERS = ["get", "has", "size", "keys", "values", "entries", "forEach"];
 let current: TreeUse | undefined;
 
 export class TreeUse {
-  readonly #findings: RunFindings;
+  readonly #warnings: RunWarnings;
   readonly #property: string;
   #hasRead = false;
   #hasLooked = false;
 
-  constructor(findings: RunFindings, property: string) {
-    this.#findings = findings;
+  constructor(warnings: RunWarnings, property: string) {
+    this.#warnings = warnings;
     this.#property = property;
   }
 
@@ -45,19 +45,17 @@ export class TreeUse {
     const key = `unread tree ${this.#property}`;
     if (!this.#hasRead) {
       this.#hasRead = true;
-      this.#findings.refute(`outdated tree ${this.#property}`);
-      const text = `The condition of "${this.#property}" calls world.tree, and never reads the Map that it returns. Object.keys and Object.values see nothing of a Map: use its keys() or values().`;
-      this.#findings.suspect(key, text);
+      this.#warnings.refute(`outdated tree ${this.#property}`);
+      this.#warnings.raise("unread-tree", { property: this.#property }, key);
     }
     onLook(nodes, [...MEMBERS, Symbol.iterator], () => {
       this.#hasLooked = true;
-      this.#findings.refute(key);
+      this.#warnings.refute(key);
     });
   }
 
   #usesOutdated(): void {
-    const text = `The condition of "${this.#property}" reads a result of world.tree from an earlier time, which never changes. To see the current nodes, call world.tree inside the condition.`;
-    this.#findings.suspect(`outdated tree ${this.#property}`, text);
+    this.#warnings.raise("outdated-tree", { property: this.#property }, `outdated tree ${this.#property}`);
   }
 }
 

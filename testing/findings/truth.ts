@@ -3,18 +3,18 @@
  * is a sound condition. An empty Map is not: it counts as true, and its author most likely meant "not empty".
  */
 import { types } from "node:util";
-import type { RunFindings } from "../warnings/findings.ts";
+import type { RunWarnings } from "../warnings/collect.ts";
 import { formatValue, valueOf } from "../base/violation.ts";
 
 export class Truth {
-  readonly #findings: RunFindings;
+  readonly #warnings: RunWarnings;
   readonly #subject: string;
   readonly #key: string;
   #hasReported = false;
 
   /** `subject` names the condition in a warning. */
-  constructor(findings: RunFindings, subject: string) {
-    this.#findings = findings;
+  constructor(warnings: RunWarnings, subject: string) {
+    this.#warnings = warnings;
     this.#subject = subject;
     this.#key = `truth of ${subject}`;
   }
@@ -23,21 +23,18 @@ export class Truth {
   of(result: unknown): boolean {
     if (result === true) return true;
     const value = valueOf(() => result);
-    if (!value) return (this.#findings.refute(this.#key), false);
+    if (!value) return (this.#warnings.refute(this.#key), false);
     if (this.#hasReported || isNode(value)) return true;
-    const text = `The condition of ${this.#subject} returned ${formatValue(value)}, which counts as true`;
+    const facts = { subject: this.#subject, value: formatValue(value) };
     if (isMisleading(value)) {
       this.#hasReported = true;
       // One warning for a condition is enough.
-      this.#findings.refute(this.#key);
-      this.#findings.raise(`misleading ${this.#key}`, `${text}. ${REMEDY}`);
-    } else if (!this.#findings.isSuspected(this.#key))
-      this.#findings.suspect(this.#key, `${text}, and it was never false. ${REMEDY}`);
+      this.#warnings.refute(this.#key);
+      this.#warnings.raise("misleading-result", facts, `misleading ${this.#key}`);
+    } else if (!this.#warnings.has(this.#key)) this.#warnings.raise("never-false", facts, this.#key);
     return true;
   }
 }
-
-const REMEDY = "Return true or false, as in `nodes.size > 0`.";
 
 /** A value of `world.tree()`. */
 function isNode(value: unknown): boolean {

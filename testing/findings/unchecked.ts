@@ -1,5 +1,5 @@
 /** Notices a test whose checks never see the work of its processes, because they run too early or too late. */
-import type { RunFindings } from "../warnings/findings.ts";
+import type { RunWarnings } from "../warnings/collect.ts";
 import { countOfExpects } from "../runners/expect-calls.ts";
 
 const KEY = "no check";
@@ -8,7 +8,7 @@ const KEY = "no check";
 export class Checks {
   /** The test has declared a property that is checked after each step. */
   hasWatcher = false;
-  readonly #findings: RunFindings;
+  readonly #warnings: RunWarnings;
   /** The count when the first process was created, and later when it began. */
   #expects: number | undefined;
   #hasEarlyExpect = false;
@@ -16,8 +16,8 @@ export class Checks {
   /** The properties that were declared after the processes had finished, with no request since. */
   readonly #late: string[] = [];
 
-  constructor(findings: RunFindings) {
-    this.#findings = findings;
+  constructor(warnings: RunWarnings) {
+    this.#warnings = warnings;
   }
 
   /** The body creates a process, which begins only once the body waits or returns. */
@@ -33,24 +33,21 @@ export class Checks {
   }
   /** A process or the body makes a request. */
   noteRequest(): void {
-    while (this.#late.length > 0) this.#findings.refute(this.#late.pop()!);
+    while (this.#late.length > 0) this.#warnings.refute(this.#late.pop()!);
   }
 
   /** For a property that must hold at each step. `isOver`: no process is running. */
   noteDeclared(property: string, isOver: boolean): void {
     const key = `too late ${property}`;
-    if (!this.#hasWorkBegun || !isOver) return this.#findings.refute(key);
+    if (!this.#hasWorkBegun || !isOver) return this.#warnings.refute(key);
     this.#late.push(key);
-    const text = `"${property}" was declared after all processes had finished, so it saw none of their steps. Declare it before they start.`;
-    this.#findings.suspect(key, text);
+    this.#warnings.raise("late-property", { property }, key);
   }
 
   /** For the end of a run. */
   report(hasFinalChecks: boolean): void {
     if (!this.#hasEarlyExpect || this.hasWatcher || hasFinalChecks || countOfExpects() > this.#expects!)
-      return this.#findings.refute(KEY);
-    const text =
-      "The test has calls of expect, but none of them ran after the first process had begun. Await the processes before an expect.";
-    this.#findings.suspect(KEY, text);
+      return this.#warnings.refute(KEY);
+    this.#warnings.raise("early-expect", {}, KEY);
   }
 }

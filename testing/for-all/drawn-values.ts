@@ -8,6 +8,7 @@ import { isPrecondition } from "../base/errors.ts";
 import type { Library } from "./library.ts";
 import { fixSchedulerCopies, randomnessOf, unusedCopy, withHooks } from "./library.ts";
 import type { FastCheckParameters } from "./parameters.ts";
+import { RunWarnings } from "../warnings/collect.ts";
 
 /** Resolves with undefined if `fc.pre` rejects the value. */
 type Attempt<T> = (value: T) => Promise<Outcome | undefined>;
@@ -15,11 +16,9 @@ type Attempt<T> = (value: T) => Promise<Outcome | undefined>;
 type Candidate<T> = Pick<Value<T>, "value" | "context">;
 
 const SKIPS_PER_SEED = 1000;
-const GLOBAL_PLUGINS =
-  "fast-check's global plugins surround each run on its own. Hooks and timeouts work; instead of the other plugins, use the options runFor and unbiased.";
 
 export class DrawnValues<T> implements ValueSource<T> {
-  readonly warnings: Set<string> = new Set();
+  readonly warnings: RunWarnings = new RunWarnings();
   readonly #fc: Library;
   readonly #arbitrary: Arbitrary<T>;
   readonly #examples: readonly T[];
@@ -51,7 +50,7 @@ export class DrawnValues<T> implements ValueSource<T> {
     return this.#fc.stringify(value);
   }
   readonly around = <Result>(run: () => Promise<Result>): Promise<Result> =>
-    withHooks(this.#fc, run, () => this.warnings.add(GLOBAL_PLUGINS));
+    withHooks(this.#fc, run, () => this.warnings.raise("fast-check-plugins", {}));
 
   async search(draw: Draw, run: (value: T) => Promise<Outcome>): Promise<Found<T>> {
     const attempt: Attempt<T> = (value) =>
@@ -72,7 +71,7 @@ export class DrawnValues<T> implements ValueSource<T> {
     if (example !== undefined) {
       if (example >= this.examples) throw new RangeError(`the saved run needs examples.${example}, which is missing`);
       yield { value: this.copy(this.#examples[example]!), context: undefined };
-      this.warnings.add(`fc.pre rejected examples.${example}, so that example tested nothing.`);
+      this.warnings.raise("rejected-example", { example });
     }
     const { randomType, unbiased = false } = this.#parameters;
     // A first value is biased toward small and extreme ones; most seeds should get an ordinary one.

@@ -15,12 +15,6 @@ type Arbitraries<Values extends unknown[]> = { [Key in keyof Values]: imported.A
 type Body<Values extends unknown[]> = (world: World, ...values: Values) => unknown;
 
 const USAGE = "expected forAll(options, ...arbitraries, (world, ...values) => …), where the options may be left out";
-const OTHER_COPY =
-  "The arbitraries come from another copy of fast-check than Vivarium's, so their global settings have no effect in forAll. Install one version of fast-check.";
-const ONE_VALUE =
-  "exhaustive tries its faults with the generated values of one seed. To try many values, run the test without it as well.";
-const UNKNOWN_PRECONDITION =
-  "The kit does not recognize the error of fc.pre in this version of fast-check, so a rejected value fails the test. Use fast-check 4 or 5, or upgrade Vivarium.";
 const RUNS = 100;
 
 /**
@@ -50,9 +44,10 @@ export async function forAll(...args: unknown[]): Promise<Summary> {
   const examples = (parameters.examples ?? []).map((example) => (isSingle ? example[0] : example));
   const runs = options.runs ?? (options.runFor !== undefined || options.exhaustive === true ? Infinity : RUNS);
   const source = new DrawnValues(fc, arbitrary, examples, parameters, runs);
-  for (const warning of [...warnings, ...(library === undefined ? [OTHER_COPY] : [])]) source.warnings.add(warning);
-  if (!isPrecondition(new fc.PreconditionFailure())) source.warnings.add(UNKNOWN_PRECONDITION);
-  if (options.exhaustive === true) source.warnings.add(ONE_VALUE);
+  for (const warning of warnings) source.warnings.add(warning);
+  if (library === undefined) source.warnings.raise("fast-check-copy", {});
+  if (!isPrecondition(new fc.PreconditionFailure())) source.warnings.raise("fast-check-version", {});
+  if (options.exhaustive === true) source.warnings.raise("exhaustive-one-value", {});
 
   const spread = (world: World, values: unknown): unknown => {
     if (isSingle) return body(world, values);

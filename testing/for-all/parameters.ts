@@ -3,6 +3,8 @@ import type { Parameters } from "fast-check";
 import * as v from "valibot";
 import { count, natural, plain, read } from "../../sim/base/schema.ts";
 import type { SimulateOptions } from "../simulate/options.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
 
 /** The parameters of fast-check that `forAll` takes. */
 export interface FastCheckParameters<Values> {
@@ -63,7 +65,7 @@ export interface Translated {
   readonly options: SimulateOptions<never>;
   readonly parameters: FastCheckParameters<unknown[]>;
   /** About global settings that have no effect here. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 const flag = v.boolean("expected true or false");
@@ -117,7 +119,7 @@ export function translate(given: object, global: object, arity: number): Transla
     if (Object.hasOwn(ALTERNATIVES, name)) throw refuse(`${name} is not supported: ${ALTERNATIVES[name]}`);
   const warnings = Object.entries(global)
     .filter(([name, value]) => value && Object.hasOwn(ALTERNATIVES, name) && !FINE_IF_GLOBAL.includes(name))
-    .map(([name]) => `fast-check's global setting ${name} has no effect in forAll: ${ALTERNATIVES[name]}.`);
+    .map(([name]) => warning("fast-check-setting", { name, alternative: ALTERNATIVES[name] }));
 
   const isParameter = ([name]: [string, unknown]): boolean => PARAMETER_NAMES.includes(name);
   const own: FastCheckParameters<unknown[]> = Object.fromEntries(entries.filter(isParameter));

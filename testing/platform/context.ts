@@ -1,5 +1,6 @@
 /** Node's async context tells which simulated process is running. */
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { RunWarnings } from "../warnings/collect.ts";
 
 /** What the runtime and the network use of a `ProcessActor`. */
 export interface RunningProcess {
@@ -7,7 +8,7 @@ export interface RunningProcess {
   readonly alive: boolean;
   /** Undefined for the test's body. */
   readonly variables: object | undefined;
-  warn(text: string): void;
+  readonly warnings: RunWarnings;
   threw(error: unknown): void;
   deliverIo(callback: () => void): void;
 }

@@ -2,6 +2,8 @@
  * Finds the vitest that runs this file. An import could resolve to another copy, so the kit reads two of vitest's
  * globals. One of them holds vitest's public exports.
  */
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
 
 /** A file, a suite or a test. */
 export interface Task {
@@ -39,7 +41,7 @@ interface WorkerState {
 /** Any of these shows that vitest is running. Its environment variables do not, because child processes inherit them. */
 const GLOBALS = ["__vitest_index__", "__vitest_worker__", "__vitest_mocker__", Symbol.for("expect-global")];
 /** The warnings about internals that this vitest lacks. */
-export const missingInternals: Set<string> = new Set();
+export const missingInternals: Map<string, Warning> = new Map();
 
 export function isVitest(): boolean {
   return GLOBALS.some((name) => name in globalThis);
@@ -61,8 +63,5 @@ export function runningTests(task: Task | undefined = vitestWorker()?.current?.f
 
 /** Notes that this vitest lacks an internal, and what follows from that. Does nothing under another runner. */
 export function reportMissing(internal: string, consequence: string): void {
-  if (!isVitest()) return;
-  missingInternals.add(
-    `This version of vitest has no ${internal}, so ${consequence}. Use vitest 4 or 5, or upgrade Vivarium.`,
-  );
+  if (isVitest()) missingInternals.set(internal, warning("vitest-version", { internal, consequence }));
 }

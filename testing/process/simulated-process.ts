@@ -4,6 +4,8 @@ import type { Environment } from "./environment.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { running } from "../runtime/process-actor.ts";
 import { outOfSimulation } from "../platform/context.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
 
 /** A process's main function, called at each start. Its result resolves {@link SimulatedProcess.done}. */
 export type Main<T = unknown> = (environment: Environment) => T | Promise<T>;
@@ -32,14 +34,14 @@ export interface ProcessOptions {
 const PROCESS_OPTIONS = ["daemon", "restartAfter", "env", "args", "freshModules"];
 
 /** Throws a TypeError for unusable arguments. Returns a warning for each unknown option. */
-export function validateProcess(name: string, main: unknown, options: ProcessOptions): string[] {
+export function validateProcess(name: string, main: unknown, options: ProcessOptions): Warning[] {
   if (typeof name !== "string" || !(typeof main === "function" || typeof main === "string" || main instanceof URL)) {
     throw new TypeError("world.process: expected a name, and then a function or the URL or path of a module");
   }
   if (!((options.restartAfter ?? 0) >= 0))
     throw new TypeError("world.process: restartAfter must be 0 or more milliseconds");
   const unknown = Object.keys(options).filter((key) => !PROCESS_OPTIONS.includes(key));
-  return unknown.map((key) => `world.process ignores the option ${key}; it knows ${PROCESS_OPTIONS.join(", ")}.`);
+  return unknown.map((option) => warning("unknown-option", { option, known: PROCESS_OPTIONS.join(", ") }));
 }
 
 export interface ProcessControl {

@@ -14,7 +14,6 @@ import {
 } from "../runners/expect-calls.ts";
 import type { Expectation } from "../runners/expectation.ts";
 import { collectExpectations } from "../runners/expectation.ts";
-import { reportInCondition } from "../run/unused-expects.ts";
 import { Callees } from "../syntax/callees.ts";
 import type { Returns } from "../syntax/returns.ts";
 import { returnsOf } from "../syntax/returns.ts";
@@ -74,11 +73,7 @@ export class Condition {
 
   /** A function that the condition calls may rightly return nothing, as a hook or a validator does, so that passes `strict`. */
   #goalOfNever(lacksReturn: boolean): Goal {
-    const { coverage } = this.#world.runner;
-    const subject = `The condition of "${this.#property}"`;
-    if (lacksReturn) return coverage.goal("property", this.#property, `${subject} has no return`);
-    const unmet = `${subject} only ever returned undefined, which counts as false`;
-    return coverage.goal("result", this.#property, unmet, "Return true or false");
+    return this.#world.runner.coverage.goal(lacksReturn ? "no-return" : "only-undefined", { name: this.#property });
   }
 
   /** Returns a promise if the condition does. */
@@ -120,8 +115,7 @@ export class Condition {
     const { meaning, hasBraces } = this.#returns;
     if (meaning === "nothing") return true;
     if (meaning === "value" && hasBraces) return undefined;
-    const text = `The condition of "${this.#property}" made assertions and then returned undefined, which passes, but may stand for a missing value. If it only asserts, use braces and no return, as in () => { check(); } or async () => { await check(); }. If its result matters, return true or false.`;
-    this.#world.runner.coverage.findings.raise(`ambiguous ${this.#property}`, text);
+    this.#world.runner.coverage.warnings.raise("ambiguous-undefined", { property: this.#property });
     return true;
   }
 
@@ -134,12 +128,7 @@ export class Condition {
   }
 
   get #assertionGoal(): Goal {
-    return (this.#goal ??= this.#world.runner.coverage.goal(
-      "assertion",
-      this.#property,
-      `"${this.#property}" checked nothing: its condition returned undefined, and did not call expect in any run`,
-      "Return true or false. After other assertions, such as those of node:assert, return true",
-    ));
+    return (this.#goal ??= this.#world.runner.coverage.goal("never-asserted", { name: this.#property }));
   }
 
   #hasCountedSince(before: number): boolean {
@@ -153,6 +142,7 @@ export class Condition {
   }
 
   #reportUnused(matcher?: string): void {
-    reportInCondition(this.#world.runner.coverage.findings, this.#property, matcher);
+    const where = `in the condition of "${this.#property}"`;
+    this.#world.runner.coverage.warnings.raise(matcher ? "uncalled-matcher" : "no-matcher", { where, matcher }, where);
   }
 }

@@ -51,16 +51,9 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
   if (!(grace >= 0)) throw new TypeError(`${name}: grace must be 0 or more milliseconds`);
   const inside = new Set<Holder>();
   const creator = running()?.name ?? TEST;
-  if (creator !== TEST)
-    world.runner.coverage.notes.add(
-      `"${name}" was created inside a process. Each call of exclusive makes a separate section: create it once, in the test body.`,
-    );
-  const goal = world.runner.coverage.goal(
-    "property",
-    name,
-    `"${name}" was never exercised: it was not entered twice in any run`,
-  );
-  const { findings } = world.runner.coverage;
+  const { warnings } = world.runner.coverage;
+  if (creator !== TEST) warnings.raise("section-in-process", { name });
+  const goal = world.runner.coverage.goal("never-exercised", { name, reason: "it was not entered twice in any run" });
   let entries = 0;
   let first: string | undefined;
   const enter = (kind = ""): (() => void) => {
@@ -69,12 +62,9 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
     const holder: Holder = { process, kind, since: world.now };
     goal.reached ||= ++entries > 1;
     if ((first ??= process.name) !== process.name || [...inside].some((one) => one.process.alive))
-      findings.refute(`alone in ${name}`);
+      warnings.refute(`alone in ${name}`);
     else if (entries === 2 && world.clients.length > 1)
-      findings.suspect(
-        `alone in ${name}`,
-        `Only ${first} ever entered "${name}". Processes that exclude each other must share one result of exclusive.`,
-      );
+      warnings.raise("alone-in-section", { first, name }, `alone in ${name}`);
     inside.add(holder);
     world.runner.log(process.name, `${ENTERS} ${name}`, "section");
     checkOverlap();
@@ -85,7 +75,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
       if (inside.delete(holder)) world.runner.log(process.name, `leaves ${name}`, "section");
     };
   };
-  const truth = new Truth(findings, `the option fits of "${name}"`);
+  const truth = new Truth(warnings, `the option fits of "${name}"`);
   const checkOverlap = (): void => {
     if (inside.size === 0) return;
     for (const holder of inside) if (!holder.process.alive) inside.delete(holder);

@@ -50,13 +50,13 @@ export function always(world: World, property: string, holds: () => boolean | vo
 }
 
 function truthOf(world: World, property: string): Truth {
-  return new Truth(world.runner.coverage.findings, `"${property}"`);
+  return new Truth(world.runner.coverage.warnings, `"${property}"`);
 }
 
 /** Calls `check` as `watchClosely` does, and notices a condition that cannot see what the processes do. */
 function watchCondition(world: World, property: string, check: (report: ReportViolation) => void): void {
   const { runner } = world;
-  const use = new TreeUse(runner.coverage.findings, property);
+  const use = new TreeUse(runner.coverage.warnings, property);
   const isOver = runner.supervisors.every(
     ({ role, process, isService }) => role === TEST || (process.ended && !isService),
   );
@@ -78,7 +78,7 @@ export function never(world: World, property: string, happens: () => boolean): v
  * `always`. A boolean is for use inside a process; declare the name in the body with `false` if that line may never run.
  */
 export function sometimes(world: World, property: string, reached: boolean | (() => boolean)): void {
-  const goal = world.runner.coverage.goal("sometimes", property, `"${property}" was never reached`);
+  const goal = world.runner.coverage.goal("never-reached", { name: property });
   const truth = truthOf(world, property);
   if (typeof reached === "function") world.watchClosely(() => (goal.reached ||= truth.of(reached())), property);
   else goal.reached ||= truth.of(reached);
@@ -86,11 +86,8 @@ export function sometimes(world: World, property: string, reached: boolean | (()
 
 /** A property about nodes is vacuous unless they exist at some time. */
 function expectNodes(world: World, property: string, path: string, where: "at" | "below"): void {
-  const goal = world.runner.coverage.goal(
-    "property",
-    property,
-    `"${property}" was never exercised: no node ever existed ${where} ${path}`,
-  );
+  const reason = `no node ever existed ${where} ${path}`;
+  const goal = world.runner.coverage.goal("never-exercised", { name: property, reason });
   const own = where === "below" && path !== "/" ? 1 : 0;
   world.watchClosely(() => (goal.reached ||= world.tree(path).size > own), property);
 }
@@ -122,7 +119,7 @@ export function eventually(
     throw new TypeError(`${property}: expected milliseconds, or { within, staysFor } in milliseconds`);
   const condition = new Condition(world, property, holds);
   const truth = truthOf(world, property);
-  const use = new TreeUse(world.runner.coverage.findings, property);
+  const use = new TreeUse(world.runner.coverage.warnings, property);
   const missing = (): ReturnType<FinalCheck["missing"]> => {
     const result = use.around(() => condition.callForEventually());
     return mapMaybeAsync(result, (value) =>
@@ -189,7 +186,7 @@ export function linearizable<State, Input, Output>(
     return verdict.kind === "violation" ? verdict.explanation : undefined;
   };
   world.runner.finalChecks.push({ property, within: 0, missing, isHistory: true });
-  const goal = world.runner.coverage.goal("property", property, `"${property}" was never exercised: no call returned`);
+  const goal = world.runner.coverage.goal("never-exercised", { name: property, reason: "no call returned" });
   // Timestamps must increase strictly, or a call made right after a reply would count as concurrent with it.
   let latest: Micros = 0;
   // In seconds, as in timelines.

@@ -26,18 +26,16 @@ export async function breakpointFor(plan: RunPlan, body: Body): Promise<RunObser
   const lastSafe = steps.findLastIndex((step) => step < (violatedAt ?? events));
   return {
     attach(runner) {
-      const { notes } = runner.coverage;
-      if (violation === undefined) return void notes.add("VIVARIUM_BREAK did not stop: the run has no violation.");
-      if (inspector.url() === undefined) notes.add(NO_DEBUGGER);
+      const { warnings } = runner.coverage;
+      if (violation === undefined)
+        return warnings.raise("no-break", { reason: "did not stop: the run has no violation" });
+      if (inspector.url() === undefined) warnings.raise("no-debugger", {});
       if (lastSafe < 0) return stop(violation);
       let step = 0;
       runner.watch(() => void (step++ === lastSafe && stop(violation)));
     },
   };
 }
-
-const NO_DEBUGGER =
-  "VIVARIUM_BREAK needs a debugger: run node with --inspect-brk, or vitest with --inspect-brk --no-file-parallelism.";
 
 function stop(violation: Violation): void {
   // The next code under test that runs leads to `violation`. Set breakpoints in that code now, and continue.

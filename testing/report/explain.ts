@@ -49,14 +49,13 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
     ...(await debugging({ ...plan, latencies }, body)),
   );
   const { violation, coverage } = outcome;
-  if (latencies !== undefined)
-    coverage.notes.add(
-      "Another build saved this run. Its failure needs other network latencies here, which this replay uses.",
-    );
+  if (latencies !== undefined) coverage.warnings.raise("other-latencies", {});
   if (isPrecondition(violation?.error)) throw violation!.error;
   const { timeline, page } = recorder.report(`${pathOf(plan)}-replay.html`, name, outcome);
   const advice = violation === undefined ? [] : adviceFor(violation);
-  const text = [...advice, ...coverage.notes, timeline, `${compareWithSaved(plan, outcome)}\n${page}`].join("\n\n");
+  const text = [...advice, ...coverage.warnings.notes, timeline, `${compareWithSaved(plan, outcome)}\n${page}`].join(
+    "\n\n",
+  );
   if (violation !== undefined) throw new SimulationError(text, violation, plan.seed, undefined);
   console.log(text);
   return coverage;
@@ -87,8 +86,8 @@ export async function explain(
   const { seed } = plan;
   const isSame = again.violation?.property === failed.violation!.property;
   const violation = isSame ? again.violation! : failed.violation!;
-  const findings = new Set([...notes, ...failed.coverage.notes, ...again.coverage.notes]);
-  if (again.coverage.cutShort !== undefined) findings.add(again.coverage.cutShort);
+  const findings = new Set([...notes, ...failed.coverage.warnings.notes, ...again.coverage.warnings.notes]);
+  if (again.coverage.cutShort !== undefined) findings.add(again.coverage.cutShort.text);
   for (const { when } of failed.drawn ? failed.faults : []) {
     if ("passes" in when && isTimerPoint(when))
       findings.add(

@@ -12,11 +12,8 @@ export function runChecks(fileHistory: FileHistory): RunObserver {
   return {
     attach({ coverage }, { runtime }) {
       runtime.fileHistory = fileHistory;
-      const dispatcherWarning = watchGlobalDispatcher();
-      detach = () => {
-        const warning = dispatcherWarning();
-        if (warning !== undefined) coverage.notes.add(warning);
-      };
+      const isIgnored = watchGlobalDispatcher();
+      detach = () => void (isIgnored() && coverage.warnings.raise("ignored-dispatcher", {}));
     },
     detach: () => detach(),
   };
@@ -26,16 +23,10 @@ export function runChecks(fileHistory: FileHistory): RunObserver {
 export function selfCheck(isFailure: boolean = false): RunObserver {
   let stops: (() => void)[] = [];
   return {
-    attach({ coverage }, { runtime }) {
+    attach(_runner, { runtime }) {
       runtime.tracesAllSleeps = true;
       const isOfRun = (process: ProcessActor): boolean => process.belongsTo(runtime);
-      const onRealWork = (text: string, isTimer: boolean): void => {
-        const advice = isTimer
-          ? " Import vivarium/testing/register before the module that keeps the timer function."
-          : "";
-        if (isTimer || isFailure) coverage.notes.add(`${text}. Virtual time does not wait for it.${advice}`);
-      };
-      stops = [findRealWork(isOfRun, onRealWork), findSharedPromises(isOfRun, (text) => coverage.notes.add(text))];
+      stops = [findRealWork(isOfRun, isFailure), findSharedPromises(isOfRun)];
     },
     detach() {
       for (const stop of stops) stop();

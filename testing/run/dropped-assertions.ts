@@ -5,18 +5,19 @@ import { failedAssertions } from "../runners/failed-assertions.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { EXPLAINED, isSameError } from "../findings/hidden-errors.ts";
+import { warning } from "../warnings/warning.ts";
 
 const MESSAGE_MAX = 200;
-const REMEDY =
-  "Its error was caught, or replaced by an error in a finally block. Let it end the process, or call world.reportViolation. To wait for a state, use eventually or world.until.";
 
 /** Call it at the end of a run that has passed so far. */
 export function reportDroppedAssertions({ backend, coverage }: Runner): void {
   for (const [error, process] of failedAssertions(backend.runtime.id)) {
     const place = placeIn(mapStack(error.stack ?? ""));
-    const what = describe(error);
-    const text = `An assertion of ${process} failed without failing the run: ${what}${place === undefined ? "" : `, at ${place}`}. ${REMEDY}`;
-    coverage.findings.raise(`dropped ${place ?? process}`, text, what);
+    const facts = { name: process, error: describe(error), place };
+    coverage.warnings.add({
+      ...warning("dropped-assertion", facts, `dropped ${place ?? process}`),
+      error: facts.error,
+    });
   }
 }
 

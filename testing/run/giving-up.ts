@@ -12,9 +12,7 @@ export function reportGivingUp(runner: Runner): boolean {
   if (outage === undefined || violation === undefined || !("error" in violation)) return false;
   const name = clients.find((one) => violation.property === `${one} fails`);
   if (name === undefined || isBug(violation.error)) return false;
-  coverage.findings.raise(
-    `${runner.supervisorOf(name).role} gave up`,
-    `${name} gave up in an outage that was generated to outlast a ${outage.passes} in ${outage.process}: ${violation.what}. That run ended without its final checks. Pass restartAfter to world.process, or limit outages with faultPeriod.`,
-  );
+  const facts = { name, timer: `${outage.passes} in ${outage.process}`, error: violation.what };
+  coverage.warnings.raise("gave-up-at-timeout", facts, `${runner.supervisorOf(name).role} gave up`);
   return true;
 }

@@ -140,21 +140,14 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   }
   timing.noteTimers(runner);
   coverage.expiries += runner.backend.expiries;
-  for (const name of coverage.hasGeneratedFaults ? runner.clients : []) {
-    const unmet = `${name} started after the fault period, so no fault struck it`;
-    coverage.goal("start", name, unmet, "Start it sooner, or raise faultPeriod").reached = targets.includes(name);
-  }
-  for (const { process, role, hasReturnedFalse } of runner.supervisors) {
-    if (!hasReturnedFalse || process.isAwaited) continue;
-    const text = `${process.name} returned false, which fails nothing. To fail the run, throw, or return the process's done from the body.`;
-    coverage.advisories.set(`${role} returned false`, text);
-  }
+  for (const name of coverage.hasGeneratedFaults ? runner.clients : [])
+    coverage.goal("late-start", { name }).reached = targets.includes(name);
+  for (const { process, role, hasReturnedFalse } of runner.supervisors)
+    if (hasReturnedFalse && !process.isAwaited)
+      coverage.warnings.raise("returned-false", process, `${role} returned false`);
   coverage.contacts = Contacts.of(runner);
   coverage.known = runner.violation && matchKnown(plan.known ?? [], runner.violation);
-  if (coverage.known !== undefined && !coverage.hasFaults) {
-    const text = `The known finding ${coverage.known} ends a run without any fault, so the code after it may never be tested.`;
-    coverage.advisories.set(text, text);
-  }
+  if (coverage.known !== undefined && !coverage.hasFaults) coverage.warnings.raise("known-without-fault", coverage);
   const violation = coverage.known === undefined && !reportGivingUp(runner) ? runner.violation : undefined;
   return { violation, faults, drawn, lasted: runner.now, coverage };
 }

@@ -5,7 +5,7 @@
 import type { Millis } from "../../core/actor.ts";
 import { SESSION_NONE } from "../../core/base/ids.ts";
 import { SimulatedBackend } from "../backend/simulated.ts";
-import type { RunFindings } from "../warnings/findings.ts";
+import type { RunWarnings } from "../warnings/collect.ts";
 import type { FinalCheck, Runner } from "../world/runner.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
@@ -16,10 +16,8 @@ import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
 import { TEST } from "../process/simulated-process.ts";
 import type { Supervisor } from "../world/supervisor.ts";
 import { KEEP_ALIVE } from "../runtime/timers.ts";
+import { warning } from "../warnings/warning.ts";
 
-const JOB_REMEDY =
-  "Await, cancel or unref that work before main returns, or pass daemon: true if the process is a service.";
-const BODY_REMEDY = "Await, cancel or unref that work in the body.";
 /** A service runs at least so long after the faults, so a shorter timer of its loop has fired before. */
 const SERVICE_TIMER_MIN: Millis = 1000;
 
@@ -31,45 +29,36 @@ interface Ending {
 }
 
 export function reportUnfinished(runner: Runner, { lateChecks, hasSearch }: Ending): void {
-  const { findings } = runner.coverage;
-  for (const { property } of lateChecks) {
-    const text = `"${property}" was declared after the final checks had begun, so it may not have been checked. Declare it in the body.`;
-    findings.raise(`late ${property}`, text);
-  }
+  const { warnings } = runner.coverage;
+  for (const { property } of lateChecks) warnings.raise("late-check", { property });
   for (const supervisor of runner.supervisors) {
     const { name, actor, options, isAwaited, isSettled } = supervisor.process;
-    const never = `${name}.done never settled, so the code that waits for it never ran. Await it in the body, or check the result with eventually.`;
-    if (isSettled) findings.refute(`${name} done`);
-    else if (isAwaited) findings.suspect(`${name} done`, never);
+    if (isSettled) warnings.refute(`${name} done`);
+    else if (isAwaited) warnings.raise("never-done", { name }, `${name} done`);
     if (name === TEST) reportBody(runner, supervisor);
     else if (options.daemon !== true && actor!.acceptors.size === 0) reportJob(runner, supervisor);
-    else if (!hasSearch) reportService(findings, supervisor);
+    else if (!hasSearch) reportService(warnings, supervisor);
   }
 }
 
 function reportJob(runner: Runner, { process, role, isService, isFinishedJob }: Supervisor): void {
-  const { findings } = runner.coverage;
+  const { warnings } = runner.coverage;
   const { name } = process;
   const actor = process.actor!;
-  if (actor.calls.hasHadEvent) findings.refute(`${role} watch`);
+  if (actor.calls.hasHadEvent) warnings.refute(`${role} watch`);
   if (!actor.alive) return;
-  if (!process.ended) {
-    const text = `${name} started so late that the run ended before it had finished. Await its done in the body.`;
-    return findings.raise(`${role} late`, text);
-  }
-  const left = (work: string): string => `The run ended while ${name} still had ${work}. ${JOB_REMEDY}`;
+  if (!process.ended) return warnings.raise("unfinished-process", { name }, `${role} late`);
   const timers = timersOf(actor);
   // A loop is seen now at its timer and now at its request, and one warning is enough.
-  for (const timer of timers) raiseTimer(findings, timer, left);
+  for (const timer of timers) raiseTimer(warnings, timer, name);
   if (timers.length > 0) return;
   const request = describeRequest(actor);
   const watching = describeWatch(runner, name);
-  if (request !== undefined) findings.raise(`${role} work`, left(request));
+  if (request !== undefined) warnings.raise("unfinished-work", { name, work: request }, `${role} work`);
   // `main` had left work under way, and the process has not become idle since. An async one may just leave its client open.
-  else if (isService && (!isFinishedJob || watching !== undefined)) {
-    const text = `main of ${name} returned with work under way, and the run ended while ${name} still had ${watching ?? actor.waitsFor[0] ?? "work"}. ${JOB_REMEDY}`;
-    findings.raise(`${role} work`, text);
-  } else if (watching !== undefined) suspectWatch(findings, role, name, watching);
+  else if (isService && (!isFinishedJob || watching !== undefined))
+    warnings.raise("unfinished-main", { name, work: watching ?? actor.waitsFor[0] ?? "work" }, `${role} work`);
+  else if (watching !== undefined) suspectWatch(warnings, role, name, watching);
 }
 
 function describeWatch(runner: Runner, name: string): string | undefined {
@@ -78,39 +67,37 @@ function describeWatch(runner: Runner, name: string): string | undefined {
 }
 
 /** A wait that has ended may leave its watch behind, so any watch event in any run refutes this. */
-function suspectWatch(findings: RunFindings, role: string, name: string, watch: string): void {
-  const text = `The run ended while ${name} still had ${watch}, and it never got a watch event. If it is to react to that watch, let it wait for the event${role === TEST ? "" : ", or pass daemon: true"}. Otherwise close its client.`;
-  findings.suspect(`${role} watch`, text);
+function suspectWatch(warnings: RunWarnings, role: string, name: string, watch: string): void {
+  warnings.raise("unfired-watch", { name, watch, option: role === TEST ? undefined : "daemon: true" }, `${role} watch`);
 }
 
 function reportBody(runner: Runner, { process, isService }: Supervisor): void {
-  const { findings } = runner.coverage;
+  const { warnings } = runner.coverage;
   const actor = process.actor!;
   const watching = describeWatch(runner, TEST);
-  if (actor.calls.hasHadEvent) findings.refute(`${TEST} watch`);
-  else if (watching !== undefined) suspectWatch(findings, TEST, "the body", watching);
-  const left = (work: string): string => `The run ended while the body still had ${work}. ${BODY_REMEDY}`;
+  if (actor.calls.hasHadEvent) warnings.refute(`${TEST} watch`);
+  else if (watching !== undefined) suspectWatch(warnings, TEST, "the body", watching);
   for (const timer of timersOf(actor)) {
     const { key, work } = describeTimer(timer);
     // An interval that has fired may be a monitor, which is meant to last as long as the run.
-    if (timer.every === undefined) raiseTimer(findings, timer, left);
-    else if (timer.hasFired === true) findings.refute(key);
-    else findings.suspect(key, left(work));
+    if (timer.every === undefined) raiseTimer(warnings, timer, TEST);
+    else if (timer.hasFired === true) warnings.refute(key);
+    else warnings.raise("unfired-interval", { work }, key);
   }
   const request = isService ? undefined : describeRequest(actor);
-  if (request !== undefined) findings.raise(`${TEST} work`, left(request));
+  if (request !== undefined) warnings.raise("unfinished-body", { work: request }, `${TEST} work`);
 }
 
-function reportService(findings: RunFindings, { process, role }: Supervisor): void {
+function reportService(warnings: RunWarnings, { process, role }: Supervisor): void {
   const actor = process.actor!;
   // Delays may be random, so a timer counts as tried if one of half its length has fired or was cleared.
   const sizeOf = (delay: Millis): number => Math.floor(Math.log2(delay));
   for (let size = sizeOf(SERVICE_TIMER_MIN); size <= sizeOf(2 * actor.timers.longestEnded); size++)
-    findings.refute(`${role} timer ${size}`);
+    warnings.refute(`${role} timer ${size}`);
   for (const timer of timersOf(actor, SERVICE_TIMER_MIN)) {
     if (timer.delay >= KEEP_ALIVE) continue;
-    const text = `The run ended while ${process.name} still had ${describeTimer(timer).work}. No timer of that length ever fired there. Shorten the timer in the test, or raise faultPeriod.`;
-    findings.suspect(`${role} timer ${sizeOf(timer.delay)}`, text);
+    const { work } = describeTimer(timer);
+    warnings.raise("unfired-timer", { name: process.name, work }, `${role} timer ${sizeOf(timer.delay)}`);
   }
 }
 
@@ -129,9 +116,10 @@ function describeRequest({ calls, clients, queuedCalls }: ProcessActor): string 
   return isUnsent ? "an unanswered request, which it had just made" : undefined;
 }
 
-function raiseTimer(findings: RunFindings, timer: Timer, word: (work: string) => string): void {
+function raiseTimer(warnings: RunWarnings, timer: Timer, name: string): void {
   const { key, work } = describeTimer(timer);
-  findings[timer.origin!.stack === "" ? "raiseWithoutPlace" : "raise"](key, word(work));
+  const left = warning(name === TEST ? "unfinished-body" : "unfinished-work", { name, work }, key);
+  warnings.add({ ...left, lacksPlace: timer.origin!.stack === "" });
 }
 
 function describeTimer({ origin, delay, every, hasFired }: Timer): { readonly key: string; readonly work: string } {

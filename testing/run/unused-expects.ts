@@ -1,19 +1,11 @@
 /** Reports each `expect` that has checked nothing: it has no matcher, or the run has ended before it. */
-import type { RunFindings } from "../warnings/findings.ts";
 import type { Runner } from "../world/runner.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { mayBeCalledAt } from "../syntax/calls.ts";
 import type { Expectation } from "../runners/expectation.ts";
 import { openExpectations } from "../runners/expectation.ts";
-
-const REMEDY = "so it checks nothing. Call a matcher, as in expect(value).toBe(true).";
-
-/** For a condition that has returned. `matcher`: the one that it has read and not called. */
-export function reportInCondition(findings: RunFindings, property: string, matcher?: string): void {
-  const text = `An expect in the condition of "${property}" ${describeLack(matcher)}, ${REMEDY}`;
-  findings.raise(`expect in ${property}`, text);
-}
+import { warning } from "../warnings/warning.ts";
 
 /** Call it at the end of a run that has passed so far. */
 export function checkExpectations(runner: Runner): void {
@@ -30,8 +22,12 @@ export function checkExpectations(runner: Runner): void {
     // In `expect(a).toBe(await b)` the matcher is not called if the argument throws, or if the process is killed
     // meanwhile. Only the source tells that from a matcher without parentheses.
     if (matcher !== undefined && mayBeCalledAt(place, matcher)) continue;
-    const text = `An expect of ${process.name}${at(place)} ${describeLack(matcher)}, ${REMEDY}`;
-    runner.coverage.findings.raise(`expect ${place ?? process.name}`, text);
+    const where = `of ${process.name}${place === undefined ? "" : ` at ${place}`}`;
+    process.warnings.raise(
+      matcher ? "uncalled-matcher" : "no-matcher",
+      { where, matcher },
+      `expect ${place ?? process.name}`,
+    );
   }
 }
 
@@ -41,18 +37,10 @@ function reportPending(runner: Runner, expectation: Expectation): void {
   const supervisor = runner.supervisorOf(process.name);
   if (!process.alive || !supervisor.process.ended || supervisor.isService) return;
   const place = placeOf(expectation);
-  const text = `expect(…).${promise}.${matcher}(…)${at(place)} was not awaited, and the run ended before its promise settled. Await it.`;
+  const pending = warning("pending-expect", { promise, matcher, place }, `expect ${place ?? process.name}`);
   // Such a test fails under vitest without the kit too, but passes under jest.
-  if (isDetached) runner.fail(`${process.name} fails`, new Error(text));
-  else runner.coverage.findings.raise(`expect ${place ?? process.name}`, text);
-}
-
-function describeLack(matcher: string | undefined): string {
-  return matcher === undefined ? "has no matcher" : `does not call its matcher ${matcher}`;
-}
-
-function at(place: string | undefined): string {
-  return place === undefined ? "" : ` at ${place}`;
+  if (isDetached) runner.fail(`${process.name} fails`, new Error(pending.text));
+  else process.warnings.add(pending);
 }
 
 /** `file:line:column` of the call. */

@@ -179,8 +179,7 @@ export class Expectation {
 
   #reportPromise(): void {
     const place = placeIn(mapStack((this.origin ?? new Origin()).stack)) ?? this.process.name;
-    const text = `The expect at ${place} tests a promise with ${this.matcher}, and so does not depend on its result. Await the promise first.`;
-    this.process.raise(`expect of a promise ${place}`, text);
+    this.process.warnings.raise("expect-of-promise", { place, matcher: this.matcher }, `expect of a promise ${place}`);
   }
 
   /** Only the end of the run shows whether an async assertion was awaited. */

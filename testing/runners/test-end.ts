@@ -5,6 +5,7 @@ import { jestListeners, jestState } from "../platform/jest.ts";
 import { nodeTestContext } from "./node-test.ts";
 import { printWarning } from "../platform/print.ts";
 import { isVitest, reportMissing, runningTests, vitestWorker } from "../platform/vitest.ts";
+import { warning, withId } from "../warnings/warning.ts";
 
 interface Simulation {
   readonly name: string;
@@ -50,10 +51,10 @@ interface Outlets {
 function warn(simulation: Simulation, ended: "test" | "test file", outlets: Outlets = {}): void {
   const { print = printWarning, fail = () => (realProcess.exitCode = 1) } = outlets;
   const { name, caller, intended, failOnWarning } = simulation;
-  const text = `The ${ended} ended while ${caller} was still running, so a failure may go unnoticed. Await or return the promise of ${caller}. If the test timed out, raise its timeout.`;
-  if (!unfinished.delete(simulation) || intended.silences(text)) return;
-  print(`vivarium: ${name}: ${text}`);
-  if (failOnWarning) fail(new Error(text));
+  const unawaited = warning("not-awaited", { test: ended, caller });
+  if (!unfinished.delete(simulation) || intended.silences(unawaited)) return;
+  print(`vivarium: ${name}: ${withId(unawaited)}`);
+  if (failOnWarning) fail(new Error(withId(unawaited)));
 }
 
 function raise(error: Error): never {

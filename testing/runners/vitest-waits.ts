@@ -30,8 +30,7 @@ export function simulateVitestWaits(): void {
     const origin = new Origin();
     const check = (value: unknown): unknown => {
       const place = value === false ? (placeIn(mapStack(origin.stack)) ?? process.name) : undefined;
-      const text = `vi.waitFor at ${place} has stopped waiting although its callback returned false, because it waits only while the callback throws. Use vi.waitUntil.`;
-      if (place !== undefined) process.raise(`waitFor ${place}`, text);
+      if (place !== undefined) process.warnings.raise("wait-for-false", { place });
       return value;
     };
     return (real(...withAttempts(args)) as Promise<unknown>).then(check, (error: unknown) =>

@@ -54,9 +54,7 @@ export class ChildActor implements Context {
     const to = this.#names.addressOf(address);
     // A socket's address of a process has a suffix after the port.
     if (this.#names.isProcess(to.replace(/:\d+$/, "")))
-      RUNNING.getStore()?.warn(
-        `The kit's connect cannot reach ${to}: it reaches a process only if hosts names one that has started. Use connect from "vivarium".`,
-      );
+      RUNNING.getStore()?.warnings.raise("unreachable-process", { address: to });
     const conn = this.#outer.connect(this.#host.addressOf(to));
     this.#owners.set(conn, this);
     this.#addresses.set(conn, to);

@@ -5,7 +5,6 @@
 import http from "node:http";
 import https from "node:https";
 import { pipeline } from "node:stream";
-import { SHARED_MODULE } from "../base/errors.ts";
 import { wrapIfPresent } from "./patch.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { running } from "./process-actor.ts";
@@ -92,13 +91,10 @@ export const UNDICI_GLOBAL: object = new Proxy(
   },
 );
 
-/** Returns a function that gives a warning if a shared copy of undici has replaced the real global dispatcher since. */
-export function watchGlobalDispatcher(): () => string | undefined {
+/** Returns a function that tells whether a shared copy of undici has replaced the real global dispatcher since. */
+export function watchGlobalDispatcher(): () => boolean {
   const before = Reflect.get(globalThis, DISPATCHERS[0]!) as unknown;
-  return () =>
-    before === undefined || before === Reflect.get(globalThis, DISPATCHERS[0]!) || isMocked()
-      ? undefined
-      : `fetch ignores the dispatcher that this run passed to undici's setGlobalDispatcher. ${SHARED_MODULE}.`;
+  return () => before !== undefined && before !== Reflect.get(globalThis, DISPATCHERS[0]!) && !isMocked();
 }
 
 function dispatchForm(options: DispatchOptions, handler: Handler): boolean {

@@ -1,7 +1,6 @@
 /** Patches `Date`, timers, `performance.now`, `Math.random` and `crypto`, for code in simulated processes only. */
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
-import { SHARED_MODULE } from "../base/errors.ts";
 import { isInLoadedFile } from "./modules/loaded-files.ts";
 import { Origin } from "./origin.ts";
 import { wrap } from "./patch.ts";
@@ -56,9 +55,7 @@ class SimulatedTimer {
     if (this.#isClosed) return this;
     const caller = running();
     if (caller?.alive === true && !this.#process.alive)
-      caller.warn(
-        `${caller.name} restarts a timer of a process that has ended, at ${userLine()}. It never fires. ${SHARED_MODULE}.`,
-      );
+      caller.warnings.raise("shared-timer", { name: caller.name, place: userLine() });
     this.#process.timers.clear(this.#id);
     this.#id = this.#process.setTimer(this.#callback, this.#delay, this.#every, this.#origin);
     return this.#setRef(this.#hasRef);

@@ -29,6 +29,7 @@ import { describeError, isAssertion, isBug, NotSimulatedError, ProcessExit, SHAR
 import type { Runtime } from "./runtime.ts";
 import { outOfSimulation, RUNNING } from "../platform/context.ts";
 import type { Micros } from "../../sim/base/time.ts";
+import type { RunWarnings } from "../warnings/collect.ts";
 
 /** The host that runs one process of the code under test. It survives the process's restarts. */
 export interface ProcessHost {
@@ -215,12 +216,8 @@ export class ProcessActor implements Actor {
     this.log(text);
     this.passes({ type: "step", text: `response to ${text.replace(/(\?\S*)? from .*/, "")}` });
   }
-  warn(text: string): void {
-    this.#runtime.onWarning(text);
-  }
-  /** As `warn`, for something that could be intended. */
-  raise(key: string, text: string): void {
-    this.#runtime.onFinding(key, text);
+  get warnings(): RunWarnings {
+    return this.#runtime.warnings;
   }
   /** Returns true if the console output must not be printed. */
   output(text: string): boolean {
@@ -234,10 +231,7 @@ export class ProcessActor implements Actor {
     const history = this.#runtime.fileHistory;
     if (this.variables === undefined) return history?.prepared(file, use);
     const left = outOfSimulation(() => history?.used(this.runId, file, use, isListing));
-    if (left === undefined) return;
-    this.warn(
-      `A process reads ${left}, which an earlier run wrote, at ${userLine()}. Keep its files in world.directory(name), which is empty in each run.`,
-    );
+    if (left !== undefined) this.warnings.raise("shared-file", { file: left, place: userLine() });
   }
   allowsAddon(name: string): boolean {
     return this.#runtime.allowedAddons.includes(name);
@@ -324,7 +318,7 @@ export class ProcessActor implements Actor {
     if (handler === undefined || isFatal) return this.#runtime.onError(this, error);
     this.handledError = error;
     if (isBug(error))
-      this.#runtime.onWarning(`The ${handler} listener of ${this.name} received ${describeError(error)}.`);
+      this.warnings.raise("handled-bug", { event: handler, name: this.name, error: describeError(error) });
     this.later(() => {
       try {
         this.events.emit(handler, error, handler === "unhandledRejection" ? promise : event);

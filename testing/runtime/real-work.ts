@@ -21,21 +21,16 @@ const KINDS: Readonly<Record<string, string>> = {
 };
 const TIMERS = ["Timeout", "Immediate"];
 
-/**
- * Reports "ann uses a real timer at lock.ts:12:7". `isTimer`: the user's code itself has started a timer, which is never
- * harmless. Returns a function that ends the search.
- */
-export function findRealWork(
-  isOfRun: (process: ProcessActor) => boolean,
-  found: (text: string, isTimer: boolean) => void,
-): () => void {
+/** `isFailure`: also warn of what is usually harmless, which a timer never is. Returns a function that ends the search. */
+export function findRealWork(isOfRun: (process: ProcessActor) => boolean, isFailure: boolean): () => void {
   const hook = createHook({
     init(_id, type) {
       const process = type in KINDS ? running() : undefined;
       if (process === undefined || !process.alive || !isOfRun(process)) return;
       const isTimer = TIMERS.includes(type);
-      const line = isTimer && !isStartedByUser() ? undefined : userLine();
-      if (line !== undefined) found(`${process.name} uses ${KINDS[type]} at ${line}`, isTimer);
+      const place = (isTimer ? isStartedByUser() : isFailure) ? userLine() : undefined;
+      const facts = { name: process.name, resource: KINDS[type], place };
+      if (place !== undefined) process.warnings.raise(isTimer ? "real-timer" : "real-resource", facts);
     },
   }).enable();
   return () => void hook.disable();

@@ -11,6 +11,7 @@ import type { Passed } from "./points.ts";
 import type { TrafficListener } from "../../sim/timeline/traffic-log.ts";
 import type { RunningProcess } from "../platform/context.ts";
 import { RUNNING } from "../platform/context.ts";
+import { RunWarnings } from "../warnings/collect.ts";
 
 /** Above Linux's highest pid, so that a simulated pid never names a real process. */
 const PID_MAX = 2 ** 22;
@@ -64,8 +65,7 @@ export class Runtime<Process extends RunningProcess> {
   readonly #io: Io[] = [];
   readonly #imports = new PendingImports();
   onListen: (process: Process) => void = () => {};
-  onWarning: (text: string) => void = () => {};
-  onFinding: (key: string, text: string) => void = () => {};
+  warnings: RunWarnings = new RunWarnings();
   onLog: (process: string, text: string) => void = () => {};
   onStop: (process: Process) => void = () => {};
   onSignal: (pid: number, signal: string | number) => boolean = () => false;

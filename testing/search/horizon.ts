@@ -11,6 +11,8 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { PendingTimer, Timing } from "../state/timing.ts";
 import type { ProcessPoint, Span } from "../faults/run-search.ts";
 import { KEEP_ALIVE } from "../runtime/timers.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
 
 /** The most that is added to the default period. */
 export const GROWTH_MAX: Millis = 65_000;
@@ -114,31 +116,28 @@ export class Horizon {
   }
 
   /** A warning about work that no fault could reach. */
-  get lateWork(): string | undefined {
+  get lateWork(): Warning | undefined {
     const late = [...this.#firstAt].filter(([, at]) => at >= this.#period);
     if (late.length === 0) return undefined;
-    const [kind, at] = late[0]!;
-    const more = late.length === 1 ? "" : `, nor ${late.length - 1} more`;
-    const last = Math.max(...late.map(([, time]) => time));
-    return `Faults end after ${this.#period} ms, so none reached "${kind}" at ${at} ms${more}. ${this.#advice(last)}`;
+    const [point, time] = late[0]!;
+    const needed = this.#periodFor(Math.max(...late.map(([, at]) => at)));
+    return warning("late-work", { period: this.#period, point, time, more: late.length - 1 || undefined, needed });
   }
   /** A warning about a timer that fires only after the faults, or never. */
-  get lateTimer(): string | undefined {
+  get lateTimer(): Warning | undefined {
     return this.#describeIfLate(this.#longest);
   }
   /** The same for a one-time timer with `unref`. */
-  get lateBackgroundTimer(): string | undefined {
+  get lateBackgroundTimer(): Warning | undefined {
     return this.#describeIfLate(this.#longestBackground);
   }
-  #describeIfLate(timer: PendingTimer | undefined): string | undefined {
+  #describeIfLate(timer: PendingTimer | undefined): Warning | undefined {
     if (timer === undefined || timer.delay <= this.#period) return undefined;
-    const { role, delay } = timer;
-    return `Faults end after ${this.#period} ms, before a timer of ${delay} ms in ${role} fires. Shorten the timer in the test. ${this.#advice(delay).replace("To", "Or, to")}`;
+    return warning("late-timer", { ...timer, period: this.#period, needed: this.#periodFor(timer.delay) });
   }
 
-  #advice(time: Millis): string {
-    const period = Math.ceil((time + this.#margin) / 1000) * 1000;
-    return `To reach it, set faultPeriod: ${period}, and let the body expect no recovery before then.`;
+  #periodFor(time: Millis): Millis {
+    return Math.ceil((time + this.#margin) / 1000) * 1000;
   }
 
   /** Extends the period past `time`. False if that is not allowed. */

@@ -11,6 +11,8 @@ import type { RunPlan } from "../state/plan.ts";
 import { GROWTH_MAX } from "./horizon.ts";
 import type { Timeout } from "../state/timing.ts";
 import { KEEP_ALIVE } from "../runtime/timers.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
 
 interface Outage {
   readonly timeout: Timeout;
@@ -100,17 +102,14 @@ export class Outages {
   }
 
   /** Names the longest timeout that neither an outage nor the usual faults have outlasted. `more`: how to get more runs. */
-  warning(more: string): string | undefined {
+  warning(more: string): Warning | undefined {
     const missed = [...this.#groups.values()].filter(({ isOutlasted }) => !isOutlasted);
     const [group] = missed.sort((a, b) => b.example.delay - a.example.delay);
     if (group === undefined || group.example.delay <= this.#period) return undefined;
     const { delay, role, at } = group.example;
-    const period = Math.ceil((at + lengthOf(group.example)) / 1000) * 1000;
-    const advice =
-      group.attempts === 0 && group.queue.length > 0
-        ? more
-        : `set faultPeriod: ${period}, and let the body expect no recovery before then`;
-    return `No outage outlasted a timeout of ${delay} ms in ${role}. Shorten it in the test, or ${advice}.`;
+    if (group.attempts === 0 && group.queue.length > 0) return warning("timeout-needs-runs", { delay, role, more });
+    const needed = Math.ceil((at + lengthOf(group.example)) / 1000) * 1000;
+    return warning("timeout-needs-period", { delay, role, needed });
   }
 
   /** The longest outage that can begin so long into the fault period. */

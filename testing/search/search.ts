@@ -23,6 +23,7 @@ import { keepsSession } from "../faults/point-faults.ts";
 import type { Race } from "./races.ts";
 import { findRaces, RaceQueue } from "./races.ts";
 import type { ProcessPoint, RunSearch } from "../faults/run-search.ts";
+import { RunWarnings } from "../warnings/collect.ts";
 
 /** What distinguishes a run from the others of its test. */
 export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "learnedPeriod">;
@@ -67,15 +68,9 @@ const STRATEGIES = [
 ] as const;
 /** What the code does may depend on the seed, so the probe is repeated. */
 const PROBE_EVERY = 2 * STRATEGIES.length;
-const ADVICE =
-  "The test or the code under test depends on something outside the seed, such as module state that outlives a run, so a failure may not replay. Start each process from a module to get fresh state.";
 
 export class Search {
-  readonly warnings: string[] = [];
-  /** Warnings that a sound test may get too. */
-  readonly advisories: string[] = [];
-  /** Of those, the ones about work and timers that come after the faults. */
-  readonly late: string[] = [];
+  readonly warnings: RunWarnings = new RunWarnings();
   readonly #options: SearchOptions;
   readonly #prng: Prng;
   readonly #planner: OnlinePlanner;
@@ -123,12 +118,10 @@ export class Search {
     yield* isExhaustive ? this.#exhaustive() : this.#sample();
     if (!isGenerated) return;
     const { lateWork, lateTimer, lateBackgroundTimer } = this.#horizon;
-    for (const text of [isExhaustive ? undefined : lateWork, lateBackgroundTimer, lateTimer])
-      if (text !== undefined) this.late.push(text);
-    this.advisories.push(...this.late);
+    for (const late of [isExhaustive ? undefined : lateWork, lateBackgroundTimer, lateTimer]) this.warnings.add(late);
     // A late timer may be that same timeout, and its advice is the same.
     const warning = this.#outages.warning(this.#isOutOfTime ? "raise runFor" : "use more runs");
-    if (warning !== undefined && lateTimer === undefined) this.advisories.push(warning);
+    if (lateTimer === undefined) this.warnings.add(warning);
   }
 
   *#sample(): Runs {
@@ -162,7 +155,7 @@ export class Search {
       firstHash ??= hash;
     }
     if (repeats && (yield { seed: first }).hash !== firstHash)
-      this.warnings.push(`Seed ${first} behaved differently when repeated. ${ADVICE}`);
+      this.warnings.raise("not-repeatable", { seed: first, differed: "behaved differently" });
   }
 
   #plan(strategy: (typeof STRATEGIES)[number]): Partial<NextRun> {
@@ -282,26 +275,22 @@ export class Search {
     this.#isComplete = needed <= runs && !this.#horizon.needsProbe;
 
     if (missed > 0) {
-      const what = `Seed ${seed} missed ${missed} of its points when repeated`;
       const repeats = (yield this.#probed.again).hash === this.#probed.hash;
-      this.warnings.push(repeats ? `${what}, so their faults were not tried.` : `${what}. ${ADVICE}`);
+      if (repeats) this.warnings.raise("missed-points", { seed, count: missed });
+      else this.warnings.raise("not-repeatable", { seed, differed: `missed ${missed} of its points` });
     }
     const { lateKinds } = this.#probed;
-    if (lateKinds > 0)
-      this.warnings.push(
-        `${lateKinds} kinds of point come only after the fault period and were not tried. Raise faultPeriod.`,
-      );
+    if (lateKinds > 0) this.warnings.raise("late-points", { count: lateKinds });
     if (tooDeep.size > 0)
-      this.advisories.push(
-        `The exhaustive search did not strike "${[...tooDeep].join('", "')}", which the code reaches only after ${DEPTH_MAX} faults.`,
-      );
+      this.warnings.raise("exhaustive-too-deep", { points: [...tooDeep].join('", "'), count: DEPTH_MAX });
     if (this.#isComplete) return;
-    const amount = `${mayNeedMore ? "at least " : ""}${needed}`;
-    const text = this.#isOutOfTime
-      ? `The exhaustive search stopped after ${runs} of ${amount} runs, because runFor had passed.`
-      : `The exhaustive search stopped after ${runs} runs. It needs runs: ${needed}${mayNeedMore ? ", and more if those runs reach recovery code" : ""}.`;
+    const more = this.#isOutOfTime ? `at least ${needed}` : `${needed}, and more if those runs reach recovery code`;
     // A limit that was chosen to cover the single faults may leave out the races, recoveries and outages.
-    (placements.singleFaults < count ? this.advisories : this.warnings).push(text);
+    const part = placements.singleFaults < count ? "exhaustive-needs" : "single-faults-need";
+    this.warnings.raise(`${part}-${this.#isOutOfTime ? "time" : "runs"}`, {
+      runs,
+      needed: mayNeedMore ? more : needed,
+    });
   }
 
   /** Runs one placement, and queues the points of the recovery from it. False if the run missed its point. */

@@ -15,6 +15,7 @@ import { isPrecondition } from "../base/errors.ts";
 import type { Runner } from "../world/runner.ts";
 import { remember } from "./unchanged.ts";
 import type { World } from "../world/world.ts";
+import type { RunWarnings } from "../warnings/collect.ts";
 
 /** Which values a run gets, and how long they are shrunk if it fails. */
 export interface Draw {
@@ -36,8 +37,7 @@ export interface Found<Values> {
 export interface ValueSource<Values> {
   /** The number of examples, which run before the generated values. */
   readonly examples: number;
-  /** Warnings that a sound test may get too. */
-  readonly warnings: ReadonlySet<string>;
+  readonly warnings: RunWarnings;
   readonly around: RunPlan["around"];
   /** Runs one seed. After a failure, resolves with the smallest values that still fail. */
   search(draw: Draw, run: (values: Values) => Promise<Outcome>): Promise<Found<Values>>;

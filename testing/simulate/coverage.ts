@@ -2,11 +2,14 @@
 import { plural } from "../../sim/base/text.ts";
 import type { Coverage as PointCoverage } from "../../sim/search/coverage.ts";
 import type { KnownFinding } from "../base/known.ts";
-import type { SaveRun } from "../warnings/findings.ts";
-import { Findings } from "../warnings/findings.ts";
+import type { SaveRun } from "../warnings/collect.ts";
 import { Intended } from "../warnings/intended.ts";
 import { Contacts } from "../state/unconnected.ts";
 import type { Goal, RunCoverage } from "../state/run-coverage.ts";
+import { LEVELS, warning } from "../warnings/warning.ts";
+import type { Warning, WarningId } from "../warnings/warning.ts";
+import type { Search } from "../search/search.ts";
+import { shortList, TestWarnings } from "../warnings/collect.ts";
 
 /** What `simulate` resolves with. Counts are totals over all runs. */
 export interface Summary {
@@ -59,64 +62,18 @@ export interface Summary {
   };
   /** For each entry of the option `known`, the number of runs that it ended. */
   readonly known: Readonly<Record<string, number>>;
-  /**
-   * Signs that the test checks less than it seems to. With `strict`, those that no sound test gets fail it. With
-   * `failOnWarning`, all do.
-   *
-   * When a run ends, the kit drops the work that a process or the body has left, such as a timer, an unanswered request
-   * or a watch that never fired. A warning names that work and the remedy. For a daemon, the kit reports only a timer
-   * that is too long to fire in any run.
-   *
-   * A timer with `unref` is not reported, nor is the timeout of a `Promise.race`.
-   *
-   * A `catch`, a retry loop, a web framework, `Promise.allSettled` or an error in `finally` can drop a failed
-   * assertion. The kit sees the assertion when it fails, and warns if the run then passes. The replay command in the
-   * warning fails at that assertion.
-   *
-   * This works for node:assert, for jest's `expect`, and for vitest's `assert` and, inside a test, its `expect`. With
-   * another library, call `world.reportViolation(property, message)` where an error could be dropped.
-   *
-   * These failures get no warning:
-   *
-   * - those of `eventually`, `world.until`, `waitFor`, `waitUntil` and `expect.poll`, and of their callbacks;
-   * - those that the test expects with `toThrow`, `throws` or `rejects`;
-   * - those of node:assert in an installed package.
-   *
-   * The kit warns that runs may not be reproducible in these cases:
-   *
-   * - A run reads a file that an earlier run wrote, or restarts a timer of a process that has ended.
-   * - A process starts a real timer.
-   * - The code of a process runs while that process is killed or paused. This happens if the process awaits a promise
-   *   that it shares with other code.
-   * - The first run goes differently when the kit repeats it.
-   *
-   * The kit looks for real timers, and for code that runs in a killed or paused process, only in the first three runs,
-   * and in every tenth run. It repeats the first run only in a test with 10 runs or more, and the repetition counts as
-   * the last run. A test that sets both `runs` and a schedule of faults gets no repetition.
-   */
+  /** Signs that the test checks less than it seems to, or may not repeat. docs/warnings.md lists them. */
   readonly warnings: readonly string[];
   /** A hash of every event and byte of all runs. Equal hashes mean identical runs. */
   readonly hash: number;
 }
 
-interface SearchResult {
-  readonly coverage: PointCoverage;
-  readonly warnings: Iterable<string>;
-  readonly advisories: Iterable<string>;
-  readonly late: readonly string[];
-}
-
-export const NO_FAULT_IN_TIME = "No generated fault struck within runFor.";
-const ADVISORIES_MAX = 10;
-const ALL_KNOWN = "Every run ended with a known finding, so nothing after it was tested.";
-
 export class Coverage {
   /** `runFor` ended the search before the test had its runs, so what did not happen may need no change to the test. */
   isCutShort = false;
-  readonly findings: Findings;
+  readonly raised: TestWarnings;
   readonly intended: Intended;
   readonly #goals = new Map<string, { readonly goal: Goal; runs: number; misses: number }>();
-  readonly #notes = new Set<string>();
   readonly #totals = {
     runs: 0,
     faults: 0,
@@ -128,32 +85,30 @@ export class Coverage {
   };
   #hasGeneratedFaults = false;
   #hasCalls = false;
-  #late: readonly string[] = [];
+  /** The first warning about work or a timer that comes after the faults. */
+  #late: Warning | undefined;
   #points: Readonly<PointCoverage> = {};
-  readonly #advisories = new Map<string, string>();
+  #cutShort: Warning | undefined;
   readonly #contacts = new Contacts();
   readonly #known: Map<string, number>;
 
   constructor(known: readonly KnownFinding[] = [], intended: Intended = new Intended()) {
     this.intended = intended;
-    this.findings = new Findings(intended);
+    this.raised = new TestWarnings(intended);
     this.#known = new Map(known.map((pattern) => [String(pattern), 0]));
   }
 
   /** Adds the fault-point coverage and the warnings of the search over all runs. */
-  addSearch({ coverage, warnings, advisories, late }: SearchResult): void {
-    this.#late = late;
+  addSearch({ coverage, warnings }: Search): void {
+    this.#late = [...warnings.raised.values()].find(({ id }) => id === "late-work" || id === "late-timer");
     this.#points = coverage;
-    for (const warning of warnings) this.#notes.add(warning);
-    for (const text of advisories) this.#advisories.set(text, text);
-    for (const [pattern, runs] of this.#known) {
-      if (runs === 0 && !this.isCutShort)
-        this.#advisories.set(pattern, `No run had the known finding ${pattern}. If it is fixed, remove it from known.`);
-    }
+    this.raised.addAll(warnings);
+    for (const [known, runs] of this.#known)
+      if (runs === 0 && !this.isCutShort) this.raised.add(warning("known-unused", { known }));
   }
 
   add(run: RunCoverage, save?: SaveRun): void {
-    this.findings.add(run.findings, save);
+    this.raised.addAll(run.warnings, save);
     const totals = this.#totals;
     totals.runs++;
     totals.faults += run.faults.length;
@@ -162,11 +117,7 @@ export class Coverage {
     totals.excusedErrors += run.excusedErrors;
     totals.hash = Number(BigInt.asUintN(53, BigInt(totals.hash) * 31n + BigInt(run.hash)));
     for (const kind of run.faults) totals.faultsByKind[kind] = (totals.faultsByKind[kind] ?? 0) + 1;
-    for (const note of run.notes) this.#notes.add(note);
-    for (const [key, text] of run.advisories)
-      if (!this.intended.silences(text) && !this.#advisories.has(key) && this.#advisories.size < ADVISORIES_MAX)
-        this.#advisories.set(key, text);
-    if (run.cutShort !== undefined) this.#advisories.set("cut short", run.cutShort);
+    this.#cutShort = run.cutShort ?? this.#cutShort;
     if (run.contacts !== undefined) this.#contacts.add(run.contacts);
     if (run.known !== undefined) this.#known.set(run.known, this.#known.get(run.known)! + 1);
     this.#hasGeneratedFaults ||= run.hasGeneratedFaults;
@@ -179,33 +130,23 @@ export class Coverage {
     }
   }
 
-  /** Goals of these kinds that no run reached. */
-  unmet(...kinds: readonly Goal["kind"][]): Goal[] {
+  /** The goals that no run reached. */
+  unmet(...ids: readonly WarningId[]): Goal[] {
     return [...this.#goals.values()]
-      .filter(({ goal, runs }) => runs === 0 && kinds.includes(goal.kind) && goal.applies?.() !== false)
-      .map(({ goal }) => goal);
+      .filter(({ goal, runs }) => runs === 0 && (ids.length === 0 || ids.includes(goal.unmet.id)))
+      .flatMap(({ goal }) => (goal.applies?.() === false ? [] : goal));
   }
-
-  describeUnmet({ unmet, advice }: Goal): string {
-    if (this.isCutShort) return `${unmet} in the ${plural(this.#totals.runs, "run")} within runFor`;
-    return advice === undefined ? unmet : `${unmet}. ${advice}`;
-  }
-
-  get notes(): string[] {
-    return this.intended.filter(this.#notes);
-  }
-
-  /** Adds a warning that a sound test may get too. */
-  advise(text: string): void {
-    this.#advisories.set(text, text);
+  describeUnmet({ unmet }: Goal): Warning {
+    const text = `${unmet.message.slice(0, -1)} in the ${plural(this.#totals.runs, "run")} within runFor.`;
+    return this.isCutShort ? { ...unmet, text } : unmet;
   }
 
   /** Why the runs have tested nothing, if so. That fails a `strict` test however few they were. */
-  get whyEmpty(): string | undefined {
+  get whyEmpty(): Warning | undefined {
     if (this.#totals.runs === 0) return undefined;
-    if (this.#isAllKnown) return ALL_KNOWN;
-    const [late] = this.#hasCalls ? [] : this.#late;
-    return this.#contacts.warning?.text ?? (late && `No process made a request before the faults healed. ${late}`);
+    if (this.#isAllKnown) return warning("all-known", {});
+    const late = this.#hasCalls ? undefined : this.#late;
+    return this.#contacts.warning ?? (late && warning("no-request", { late: late.text }));
   }
   /** Faults were to be generated, and none struck. */
   get lacksFaults(): boolean {
@@ -215,54 +156,34 @@ export class Coverage {
     return [...this.#known.values()].reduce((sum, runs) => sum + runs, 0) === this.#totals.runs;
   }
 
-  /** The warnings that fail a `strict` test that has had all its runs. */
-  get strictWarnings(): string[] {
-    const totals = this.#totals;
-    const entries = [...this.#goals.values()];
-    const warnings = [
-      ...this.#notes,
-      ...this.unmet("start", "fault", "sometimes", "assertion", "property").map(
-        (goal) => `${this.describeUnmet(goal)}.`,
-      ),
-    ];
-    for (const { goal, misses } of entries) {
-      if (misses > 0 && goal.kind === "fault")
-        warnings.push(
-          `"${goal.name}" found no connection in ${misses} of ${totals.runs} runs. world.loseReply and world.disconnect cut a client from whichever server it uses.`,
-        );
-    }
-    if (this.lacksFaults)
-      warnings.push(
-        this.isCutShort
-          ? NO_FAULT_IN_TIME
-          : "No generated fault struck: the runs ended first. Await all work, or mark services with daemon: true.",
-      );
-    // A single run may be one example of a fast-check property.
-    if (totals.runs > 1 && this.#isAllKnown) warnings.push(ALL_KNOWN);
+  /** The warnings of the runs, and those that only all runs together show, the most serious first. */
+  get warnings(): Warning[] {
+    const { runs } = this.#totals;
+    const concluded = [...this.unmet().map((goal) => this.describeUnmet(goal)), this.#cutShort];
+    for (const { goal, misses } of this.#goals.values())
+      if (misses > 0 && goal.applies!()) concluded.push(warning("cut-missed", { name: goal.name, misses, runs }));
+    if (this.lacksFaults) concluded.push(warning(this.isCutShort ? "no-fault-in-time" : "no-fault", {}));
+    // A single run may be one example of a fast-check property, and such an example need not connect either.
+    if (runs > 1 && this.#isAllKnown) concluded.push(warning("all-known", {}));
     const unconnected = this.#contacts.warning;
-    if (unconnected?.hasTried === true && this.#hasGeneratedFaults) warnings.unshift(unconnected.text);
-    return this.intended.filter(warnings);
+    if (unconnected?.hasTried === true && this.#hasGeneratedFaults) concluded.unshift(unconnected);
+    else if (unconnected && (unconnected.hasTried || this.#hasGeneratedFaults))
+      concluded.unshift({ ...unconnected, level: "advice" });
+    const all = new Map([...this.intended.filter(concluded), ...this.raised.all].map((one) => [one.text, one]));
+    return [...all.values()].sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
   }
 
   get summary(): Summary {
-    const entries = [...this.#goals.values()];
-    const unconnected = this.#contacts.warning;
-    const isWorthSaying = unconnected !== undefined && (unconnected.hasTried || this.#hasGeneratedFaults);
-    const resultless = this.unmet("result").map((goal) => `${this.describeUnmet(goal)}.`);
-    const others = [...(isWorthSaying ? [unconnected.text] : []), ...resultless, ...this.#advisories.values()];
-    const warnings = [...new Set([...this.strictWarnings, ...this.intended.filter(others)]), ...this.findings.warnings];
+    const runsOf = (id: WarningId): [string, number][] =>
+      [...this.#goals.values()].filter(({ goal }) => goal.unmet.id === id).map(({ goal, runs }) => [goal.name, runs]);
     return {
       ...this.#totals,
       known: Object.fromEntries(this.#known),
-      armed: entries
-        .filter(({ goal }) => goal.kind.endsWith("fault"))
-        .map(({ goal, runs }) => ({ fault: goal.name, runs })),
-      sometimes: Object.fromEntries(
-        entries.filter(({ goal }) => goal.kind === "sometimes").map(({ goal, runs }) => [goal.name, runs]),
-      ),
-      unexercised: this.unmet("assertion", "property").map(({ name }) => name),
+      armed: runsOf("never-struck").map(([fault, runs]) => ({ fault, runs })),
+      sometimes: Object.fromEntries(runsOf("never-reached")),
+      unexercised: this.unmet("never-asserted", "never-exercised", "no-return").map(({ name }) => name),
       faultPoints: summarizePoints(this.#points),
-      warnings,
+      warnings: shortList(this.warnings).map(({ text }) => text),
     };
   }
 }

@@ -82,33 +82,21 @@ export interface SimulateOptions<Values = unknown> extends Omit<
    */
   readonly nearRegressions?: number;
   /**
-   * With `strict: true`, a warning fails the test. A test also fails if it has tested nothing: every run ended with a
-   * known finding, or no process got a ZooKeeper session. The one exception is a test of processes that only talk to
-   * each other, such as an HTTP service and its caller.
+   * Fails a test for the warnings that a sound test cannot get, as docs/warnings.md lists them.
    *
-   * A sound test can get the following warnings, so they do not fail it:
-   *
-   * - Some work or a timer comes only after the fault period. There are two exceptions. The test fails if no process
-   *   made any request within the period. An `exhaustive` test fails if any work came after the period.
-   * - No outage outlasted a timeout, or a fault that you injected ended early.
-   * - The warnings about slips in a test, such as a dropped assertion.
-   * - A known finding never occurred.
-   * - A known finding ended the run of a regression, or a run without faults.
-   * - A regression was saved by a test with another name.
+   * A test also fails if it has tested nothing: every run ended with a known finding, or no process got a ZooKeeper
+   * session. The one exception is a test of processes that only talk to each other, such as a service and its caller.
    *
    * Sometimes a test makes fewer runs than it asks for, because of `VIVARIUM_RUNS`, `runFor`, a shard or real servers.
    * A fault that never struck is then only a warning, and so is a `sometimes` that never held.
    */
   readonly strict?: boolean;
   /**
-   * Fails a test for any warning, and turns `strict` on. Default: false, or true with `VIVARIUM_FAIL_ON_WARNING=1`.
-   *
-   * If a test makes fewer runs than it asks for, this option adds to `strict` only the slips that further runs could
-   * not refute. An unused entry of `intended` never fails a test. With `failOnWarning: false`, a test ignores the
-   * variable.
+   * Turns `strict` on, and also fails a test for the warnings that a sound test may get. Default: false, or true with
+   * `VIVARIUM_FAIL_ON_WARNING=1`. With `failOnWarning: false`, a test ignores the variable.
    */
   readonly failOnWarning?: boolean;
-  /** Silences warnings, which then fail no test: text in the first line of a warning, or a pattern for it. */
+  /** Silences warnings, which then fail no test: the id of a warning, text in its first line, or a pattern for that. */
   readonly intended?: readonly KnownFinding[];
   /** Tries every single fault at every point of one seed, in at most `runs` runs (then by default 10000). */
   readonly exhaustive?: boolean;

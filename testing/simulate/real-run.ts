@@ -65,7 +65,7 @@ export async function simulateForReal(
 async function runForReal(name: string, plan: RunPlan, body: Body, backend: RealBackend): Promise<RunCoverage> {
   const runner = new Runner(plan, backend);
   if (readSettings(process.env).breaks)
-    runner.coverage.notes.add("VIVARIUM_BREAK needs simulated servers, whose runs repeat exactly.");
+    runner.coverage.warnings.raise("no-break", { reason: "needs simulated servers, whose runs repeat exactly" });
   const logged: LogLine[] = [];
   runner.onLog((process, text, source) => logged.push({ at: backend.now, process, text, source }));
   const release = catchUncaught();
@@ -75,7 +75,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     const { violation } = outcome;
     const isSaved = plan.drawn === true && outcome.coverage.known === undefined;
     const missed = isSaved ? listUnstruck(plan.faults as readonly PlannedFault[], outcome.coverage) : undefined;
-    if (missed !== undefined) outcome.coverage.notes.add(`Of the saved run, ${missed} did not strike on real servers.`);
+    if (missed !== undefined) outcome.coverage.warnings.raise("unstruck-on-real-servers", { faults: missed });
     if (violation === undefined) return outcome.coverage;
     if (isPrecondition(violation.error)) throw violation.error;
     const summary = headlineOf(violation);
@@ -85,7 +85,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     const text = [
       summary,
       ...adviceFor(violation),
-      ...outcome.coverage.notes,
+      ...outcome.coverage.warnings.notes,
       timeline,
       realTimeNote,
       ...(backend.lateness > LATENESS_MAX ? [busy] : []),

@@ -18,6 +18,8 @@ import { bodyWith, runSeed, SHRINK_RUNS } from "../search/values.ts";
 import { withoutSeed } from "../base/settings.ts";
 import { headlineOf } from "../base/violation.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
 
 export interface Regression {
   readonly file: string;
@@ -94,7 +96,7 @@ const POINTS_SHOWN = 12;
 const isReply = (kind: string): boolean => kind.startsWith("reply to ");
 
 /** Describes the saved faults that did not strike in a replay. Undefined if there are none. */
-export function describeUnstruck({ file, saved }: Regression, coverage: RunCoverage): string | undefined {
+export function describeUnstruck({ file, saved }: Regression, coverage: RunCoverage): Warning | undefined {
   const names = listUnstruck(saved.faults, coverage);
   if (names === undefined) return undefined;
   const hints = saved.faults.flatMap(({ when, fault, optional }) => {
@@ -106,9 +108,9 @@ export function describeUnstruck({ file, saved }: Regression, coverage: RunCover
     const shown = near.length > 0 ? near : [...kinds].filter((kind) => isReply(kind) === isReply(when.passes));
     const names = shown.slice(0, POINTS_SHOWN).map((kind) => JSON.stringify(kind));
     if (shown.length > POINTS_SHOWN) names.push(`and ${shown.length - POINTS_SHOWN} more`);
-    return names.length === 0 ? [] : [` ${when.process} now passes ${names.join(", ")}.`];
+    return names.length === 0 ? [] : [`${when.process} now passes ${names.join(", ")}.`];
   });
-  return `${file} no longer tests what it found: ${names} did not strike.${[...new Set(hints)].join("")} In the file, name the call and the server that the code uses now, or add "optional": true to the fault`;
+  return warning("outdated-run", { file, faults: names, calls: [...new Set(hints)].join(" ") || undefined });
 }
 
 /** Prints nothing if the run passes. Throws if it fails, or if one of its faults no longer strikes. */
@@ -136,15 +138,12 @@ export async function runRegression<Values>(
   }
   // Code with state outside the seed may pass when repeated.
   if (violation !== undefined) throw new SimulationError(headlineOf(violation), violation, saved.seed, file);
-  const advise = (text: string): void => void coverage.advisories.set(text, text);
+  const { known, warnings } = coverage;
   if (withoutSeed(saved.test) !== withoutSeed(name))
-    advise(
-      `${file} is a run of "${saved.test}", and may test nothing here. If the test was renamed, change "test" in the file.`,
-    );
-  if (coverage.known !== undefined)
-    advise(`${file} ended with the known finding ${coverage.known}, so it did not pass.`);
-  const what = coverage.known === undefined ? describeUnstruck(regression, coverage) : undefined;
+    warnings.raise("regression-of-other-test", { file, test: saved.test });
+  if (known !== undefined) warnings.raise("known-in-regression", { file, known });
+  const what = known === undefined ? describeUnstruck(regression, coverage)?.text : undefined;
   if (what === undefined) return coverage;
   const property = "every saved fault strikes";
-  throw new SimulationError(`${property}: ${what}.`, { property, what, at: 0 }, saved.seed, file);
+  throw new SimulationError(`${property}: ${what}`, { property, what, at: 0 }, saved.seed, file);
 }

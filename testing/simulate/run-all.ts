@@ -96,8 +96,8 @@ async function report<Values>(
     ...(hasValues ? [`Values: ${source?.describe(shown) ?? inspect(values, { depth: 5 })}`] : []),
     ...(shrinking?.tried.length ? [["Values that were tried:", ...shrinking.tried].join("\n")] : []),
     ...describeCutShort(shrinking?.isCutShort === true, small.isCutShort && shrinkFor !== 0),
-    ...(source?.warnings ?? []),
-    ...outcome.coverage.notes,
+    ...(source?.warnings.raised.keys() ?? []),
+    ...outcome.coverage.warnings.notes,
   ];
   if (encoded === undefined && source === undefined && (isExample || hasValues)) {
     notes.push(

@@ -27,7 +27,6 @@ import type { ValueSource } from "../search/values.ts";
 import { runsNear } from "../search/nearby.ts";
 import { replay } from "../report/explain.ts";
 import { readRun } from "../report/saved-run.ts";
-import { SimulationError } from "../report/simulation-error.ts";
 import type { Body } from "../run/run.ts";
 import type { RunPlan } from "../state/plan.ts";
 import { FAULT_PERIOD } from "../run/run.ts";
@@ -38,11 +37,15 @@ import { toSeed } from "../base/seeds.ts";
 import type { Settings } from "../base/settings.ts";
 import { readSettings, withoutSeed } from "../base/settings.ts";
 import { Intended } from "../warnings/intended.ts";
-import { describeProgress, errorOf, failureOf } from "./verdict.ts";
+import { describeProgress, judge } from "./verdict.ts";
 import type { World } from "../world/world.ts";
+import { warning, withId } from "../warnings/warning.ts";
+import { shortList } from "../warnings/collect.ts";
+import type { Level, Warning } from "../warnings/warning.ts";
 
 const RUNS = 100;
 const EXHAUSTIVE_RUNS = 10_000;
+const CERTAIN: readonly Level[] = ["unsound", "slip", "notice"];
 const warned = new Set<string>();
 
 /**
@@ -91,7 +94,7 @@ export async function runTest<Values>(
     return await runValidated({ ...options, failOnWarning }, body, call, intended);
   } finally {
     ended();
-    warn("vitest", intended.filter(missingInternals));
+    warn("vitest", intended.filter(missingInternals.values()));
   }
 }
 
@@ -143,34 +146,19 @@ async function runValidated<Values>(
   const examples = Array.from({ length: source?.examples ?? 0 }, (_, example) => ({ ...subject, example }));
 
   const finish = (hasAllRuns: boolean): Summary => {
-    for (const warning of source?.warnings ?? []) coverage.advise(warning);
+    if (source !== undefined) coverage.raised.addAll(source.warnings);
     const { summary } = coverage;
     if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);
-    const failure = failureOf(coverage, {
-      strict,
-      failOnWarning,
-      isExample,
-      hasAllRuns,
-      isReal: kind !== undefined,
-      isOutOfTime: isOutOfTime(),
-    });
-    if (failure !== undefined) throw errorOf(failure, summary, from);
-    warn("vitest", intended.filter(missingInternals));
-    // Other seeds may need an unused entry, so it fails no test.
-    const warnings = [...summary.warnings, ...(hasAllRuns && !isExample && of === 1 ? intended.describeUnused() : [])];
-    if (!isExample || kind !== undefined) warn(name, warnings);
-    else {
-      warn(name, coverage.notes);
-      for (const { key, text } of coverage.findings.certain) warnOnce(name, text, key);
-    }
-    return { ...summary, warnings };
+    const isReal = kind !== undefined;
+    judge(coverage, { strict, failOnWarning, isExample, hasAllRuns, isReal, isOutOfTime: isOutOfTime() }, from);
+    warn("vitest", intended.filter(missingInternals.values()));
+    const unused = hasAllRuns && !isExample && of === 1 ? intended.describeUnused() : [];
+    warn(name, [...coverage.warnings, ...unused], isExample && !isReal);
+    return { ...summary, warnings: [...summary.warnings, ...unused.map(({ text }) => text)] };
   };
 
-  const replayed = savedRunToReplay(
-    settings.replay,
-    name,
-    test?.runner === "jest" ? (options.name ?? "simulation") : name,
-  );
+  const formerName = test?.runner === "jest" ? (options.name ?? "simulation") : name;
+  const replayed = savedRunToReplay(settings.replay, [name, formerName], intended);
   // A replay is asked for to see the failure, also a known one.
   if (replayed !== undefined) plan.known = [];
   if (kind !== undefined) {
@@ -192,25 +180,19 @@ async function runValidated<Values>(
       const bodyFor = (seed: number): Promise<Body> => bodyOf({ ...plan, seed }, subject, saved);
       await simulateForReal(name, fixed, bodyFor, { ...real, seeds });
     }
-    if (nearRegressions > 0) coverage.advise("nearRegressions needs simulated servers, whose runs repeat exactly.");
+    if (nearRegressions > 0) coverage.raised.add(warning("near-on-real-servers", {}));
     return finish(false);
   }
   if (replayed !== undefined) {
     const { saved } = replayed;
     const run = await replay(name, planOf(plan, saved), await bodyOf({ ...plan, seed: saved.seed }, subject, saved));
-    const what = describeUnstruck(replayed, run);
-    if (what !== undefined && !intended.silences(`${what}.`)) {
-      const property = "no warnings";
-      if (strict) throw new SimulationError(`${property}: ${what}.`, { property, what, at: 0 }, saved.seed, undefined);
-      run.notes.add(`${what}.`);
-      warn(name, [`${what}.`]);
-    }
+    const [outdated] = intended.filter([describeUnstruck(replayed, run)]);
+    run.warnings.add(outdated);
     coverage.add(run);
     // One run says as little about coverage as one example does.
     const oneRun = { isExample: true, hasAllRuns: false, isReal: false, isOutOfTime: false };
-    const failure = failureOf(coverage, { ...oneRun, strict: false, failOnWarning });
-    if (failure !== undefined) throw errorOf(failure, coverage.summary, saved.seed);
-    for (const { key, text } of coverage.findings.certain) warnOnce(name, text, key);
+    judge(coverage, { ...oneRun, strict: strict && outdated !== undefined, failOnWarning }, saved.seed);
+    warn(name, coverage.warnings, true);
     return coverage.summary;
   }
   for (const regression of regressions) coverage.add(await runRegression(name, plan, subject, regression));
@@ -253,23 +235,26 @@ function* only(plan: RunPlan): Generator<RunPlan, void, unknown> {
 }
 
 /** `formerName`: format 1 had no test names under jest. */
-function savedRunToReplay(file: string | undefined, name: string, formerName: string): Regression | undefined {
+function savedRunToReplay(
+  file: string | undefined,
+  [name, formerName]: [string, string],
+  intended: Intended,
+): Regression | undefined {
   if (file === undefined) return undefined;
   const saved = readRun(file);
   if (withoutSeed(saved.test) === withoutSeed(name) || (saved.version === undefined && saved.test === formerName))
     return { file, saved };
-  printWarning(`${file} is a run of "${saved.test}". This is "${name}": not replaying it.`);
+  warn(name, intended.filter([warning("replay-of-other-test", { file, test: saved.test, name })]));
   return undefined;
 }
 
-/** Prints each warning once for a test. */
-function warn(name: string, warnings: readonly string[]): void {
-  for (const warning of warnings) warnOnce(name, warning, warning);
-}
-
-function warnOnce(name: string, warning: string, key: string): void {
-  if (!warned.has(`${name} ${key}`)) printWarning(`vivarium: ${name}: ${warning}`);
-  warned.add(`${name} ${key}`);
+/** Prints each warning once for a test. `isPartial`: leaves out what the test's other runs could refute. */
+function warn(name: string, warnings: readonly Warning[], isPartial: boolean = false): void {
+  for (const one of shortList(warnings.filter(({ level }) => !isPartial || CERTAIN.includes(level)))) {
+    const key = `${name} ${isPartial ? one.key : one.text}`;
+    if (!warned.has(key)) printWarning(`vivarium: ${name}: ${withId(one)}`);
+    warned.add(key);
+  }
 }
 
 function* seedsOfShard(

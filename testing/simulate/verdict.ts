@@ -2,9 +2,11 @@
 import type { Millis } from "../../core/actor.ts";
 import { plural } from "../../sim/base/text.ts";
 import type { Coverage, Summary } from "./coverage.ts";
-import { NO_FAULT_IN_TIME } from "./coverage.ts";
 import { SimulationError } from "../report/simulation-error.ts";
-import type { Violation } from "../base/violation.ts";
+import type { Level, Warning } from "../warnings/warning.ts";
+import type { Goal } from "../state/run-coverage.ts";
+import { warning, withId } from "../warnings/warning.ts";
+import { shortList } from "../warnings/collect.ts";
 
 interface Circumstances {
   readonly strict: boolean;
@@ -19,36 +21,36 @@ interface Circumstances {
   readonly isOutOfTime: boolean;
 }
 
-export function failureOf(
-  coverage: Coverage,
-  { strict, failOnWarning, isExample, hasAllRuns, isReal, isOutOfTime }: Circumstances,
-): Violation | undefined {
-  const due = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes", "assertion");
-  const goal =
-    (hasAllRuns ? due[0] : undefined) ?? coverage.unmet("assertion").find(({ isRequired }) => isRequired?.());
-  if (goal !== undefined)
-    return {
-      property: goal.kind === "fault" ? "every armed fault strikes" : goal.name,
-      what: coverage.describeUnmet(goal),
-      at: 0,
-    };
-  const [warning] = hasAllRuns ? coverage.strictWarnings : isReal ? [] : coverage.notes;
-  const tooShort = isOutOfTime && coverage.lacksFaults ? NO_FAULT_IN_TIME : undefined;
-  const [empty] = isExample ? [] : coverage.intended.filter([coverage.whyEmpty, tooShort]);
-  // Further runs could refute the other warnings.
-  const other = hasAllRuns && !isExample ? coverage.summary.warnings[0] : coverage.findings.certain[0]?.text;
-  const what = (strict ? (warning ?? empty) : undefined) ?? (failOnWarning ? (other ?? warning) : undefined);
-  return what === undefined ? undefined : { property: "no warnings", what, at: 0 };
+/** Throws if the test fails. */
+export function judge(coverage: Coverage, circumstances: Circumstances, seed: number): void {
+  const { warnings } = coverage;
+  const goal = failingGoal(coverage, circumstances);
+  const failure = goal === undefined ? failingWarning(coverage, circumstances) : coverage.describeUnmet(goal);
+  if (failure === undefined) return;
+  const { id, text: what } = failure;
+  const property = goal === undefined ? "no warnings" : id === "never-struck" ? "every armed fault strikes" : goal.name;
+  const text = `${property}: ${what.replace(/$/m, ` (${plural(coverage.summary.runs, "run")})`)}`;
+  const others = shortList(warnings).filter((other) => !what.endsWith(other.text));
+  // `intended` does not excuse such a goal, so its id is of no use.
+  const message = [goal === undefined ? withId({ id, text }) : text, ...others.map(withId)].join("\n\n");
+  throw new SimulationError(message, { property, what, at: 0 }, seed, undefined);
 }
 
-export function errorOf(failure: Violation, { runs, warnings }: Summary, seed: number): SimulationError {
-  const { property, what } = failure;
-  const others = warnings.filter((warning) => !warning.startsWith(what) && !what.endsWith(warning));
-  // A warning may end with a command, which must stay as it is.
-  const [first, ...rest] = what.split("\n");
-  const headline = [`${property}: ${first} (${plural(runs, "run")})`, ...rest].join("\n");
-  const text = [headline, ...others].join("\n\n");
-  return new SimulationError(text, failure, seed, undefined);
+function failingGoal(coverage: Coverage, { isExample, hasAllRuns }: Circumstances): Goal | undefined {
+  const [due] = coverage.unmet("never-reached", ...(isExample ? [] : (["never-struck", "never-asserted"] as const)));
+  return (hasAllRuns ? due : undefined) ?? coverage.unmet("never-asserted").find(({ isRequired }) => isRequired?.());
+}
+
+function failingWarning(coverage: Coverage, circumstances: Circumstances): Warning | undefined {
+  const { strict, failOnWarning, isExample, hasAllRuns, isReal, isOutOfTime } = circumstances;
+  const firstOf = (levels: Partial<Record<Level, boolean>>): Warning | undefined =>
+    coverage.warnings.find(({ level }) => levels[level]);
+  const serious = firstOf({ unsound: hasAllRuns || !isReal, untested: hasAllRuns });
+  const tooShort = isOutOfTime && coverage.lacksFaults ? warning("no-fault-in-time", {}) : undefined;
+  const [empty] = isExample ? [] : coverage.intended.filter([coverage.whyEmpty, tooShort]);
+  const isFinal = hasAllRuns && !isExample;
+  const other = firstOf({ slip: true, advice: isFinal, suspicion: isFinal });
+  return (strict ? (serious ?? empty) : undefined) ?? (failOnWarning ? (serious ?? other) : undefined);
 }
 
 /** How far a search got in `took` of real time. */

@@ -5,19 +5,21 @@ import type { Contacts } from "./unconnected.ts";
 import type { RunPlan } from "./plan.ts";
 import { Timing } from "./timing.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
-import { RunFindings } from "../warnings/findings.ts";
+import { RunWarnings } from "../warnings/collect.ts";
 import type { Millis } from "../../core/actor.ts";
 import { DEFAULT_SESSION } from "../faults/faults.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Facts, Warning } from "../warnings/warning.ts";
+
+type GoalId =
+  `never-${"struck" | "reached" | "exercised" | "asserted"}` | "no-return" | "only-undefined" | "late-start";
 
 /** Something that should happen in at least one run. */
 export interface Goal {
-  readonly kind: "fault" | "optional fault" | "sometimes" | "assertion" | "property" | "result" | "start";
   readonly name: string;
-  /** The message if it never happens. */
-  readonly unmet: string;
-  /** What to do then, provided that the test has had its runs. */
-  readonly advice?: string | undefined;
+  /** What to say if it never happens. */
+  readonly unmet: Warning;
   reached: boolean;
   /** If no run reaches it, it also fails a test that has had fewer runs than it asks for. */
   isRequired?: () => boolean;
@@ -30,13 +32,9 @@ export interface Goal {
 export class RunCoverage {
   readonly goals: Map<string, Goal> = new Map();
   readonly faults: string[] = [];
-  /** Unexpected conditions, shown as warnings or in the failure report. */
-  readonly notes: Set<string> = new Set();
-  /** Warnings that a sound test may get too, by a key that is the same for similar ones. */
-  readonly advisories: Map<string, string> = new Map();
-  readonly findings: RunFindings = new RunFindings();
+  readonly warnings: RunWarnings = new RunWarnings();
   /** The warning that a fault of the test did not last as written. */
-  cutShort: string | undefined;
+  cutShort: Warning | undefined;
   contacts: Contacts | undefined;
   /** The entry of the option `known` that ended the run. */
   known: string | undefined;
@@ -77,23 +75,18 @@ export class RunCoverage {
   }
 
   /** `key` identifies the goal across runs. */
-  goal(kind: Goal["kind"], name: string, unmet: string, advice?: string, key: string = name): Goal {
-    const id = `${kind} ${key}`;
-    if (!this.goals.has(id)) this.goals.set(id, { kind, name, unmet, advice, reached: false });
-    return this.goals.get(id)!;
+  goal<Id extends GoalId>(id: Id, facts: Facts<Id> & { readonly name: string }, key: string = facts.name): Goal {
+    const goal = this.goals.get(`${id} ${key}`) ?? { name: facts.name, unmet: warning(id, facts), reached: false };
+    this.goals.set(`${id} ${key}`, goal);
+    return goal;
   }
 
   /** Tracks a fault that the test armed. `site` is the line that armed it; its numbers and servers may vary by seed. */
   arm(scheduled: ScheduledFault, site: string, optional: boolean): void {
     const name = formatFault(scheduled);
     const json = JSON.stringify(scheduled).replace(/"server\d+"/g, "server");
-    const goal = this.goal(
-      optional ? "optional fault" : "fault",
-      name,
-      `"${name}" never struck`,
-      "Correct its trigger, make the run last until then, or mark it with optional: true",
-      `${site} ${json.replace(/:-?[\d.]+/g, "")}`,
-    );
+    const goal = this.goal("never-struck", { name }, `${optional} ${site} ${json.replace(/:-?[\d.]+/g, "")}`);
+    goal.applies = () => !optional;
     // The same cut armed for each server counts as one: a client is connected to only one of them.
     const group = this.#cuts.get(json) ?? [];
     if (scheduled.fault.kind === "cut") this.#cuts.set(json, group);
@@ -120,18 +113,10 @@ export class RunCoverage {
   }
 
   sessionOpened(requested: Millis, granted: Millis, { config, sessionTimeout, faults }: RunPlan): void {
-    const advice = (timeout: Millis): string => `pass sessionTimeout: ${timeout} to simulate`;
-    if (requested > granted && config?.maxSessionTimeout === undefined) {
-      this.notes.add(
-        `A client asked for a session timeout of ${requested} ms and got ${granted} ms, the servers' maxSessionTimeout. To grant it and scale the faults to it, ${advice(requested)}.`,
-      );
-    } else if (
-      granted >= 2 * (sessionTimeout ?? DEFAULT_SESSION) &&
-      (faults === undefined || typeof faults[0] === "string")
-    ) {
-      this.notes.add(
-        `Generated faults are too short to expire a session of ${granted} ms. To scale them, ${advice(granted)}.`,
-      );
-    }
+    const isGenerated = faults === undefined || typeof faults[0] === "string";
+    if (requested > granted && config?.maxSessionTimeout === undefined)
+      this.warnings.raise("session-shortened", { requested, granted });
+    else if (isGenerated && granted >= 2 * (sessionTimeout ?? DEFAULT_SESSION))
+      this.warnings.raise("session-outlasts-faults", { granted });
   }
 }

@@ -2,6 +2,8 @@
 import { clientAddressOf } from "../../sim/ensemble/ensemble.ts";
 import { TEST } from "../process/simulated-process.ts";
 import type { RunView } from "./run-view.ts";
+import type { Warning } from "../warnings/warning.ts";
+import { warning } from "../warnings/warning.ts";
 
 const LISTED_MAX = 3;
 
@@ -59,20 +61,16 @@ export class Contacts {
    * `hasTried`: a ZooKeeper client tried to connect where no server is. Undefined if a process got a session, or none
    * was meant to.
    */
-  get warning(): { readonly text: string; readonly hasTried: boolean } | undefined {
+  get warning(): (Warning & { readonly hasTried: boolean }) | undefined {
     const isForZooKeeper =
       this.#hasClient || this.#hasDialedHost || [...this.#dialed].some((address) => address.endsWith(":2181"));
     const hasFailed = this.#unknownNames.size + this.#dialed.size > 0;
     if (!this.#hasProcesses || this.#hasSession || (this.#hasPeers && !isForZooKeeper && !hasFailed)) return undefined;
     const list = (names: Set<string>): string => [...names].slice(0, LISTED_MAX).join(", ");
-    const [unknown] = this.#unknownNames;
-    const why =
-      unknown !== undefined
-        ? `The simulation has no host ${list(this.#unknownNames)} (ENOTFOUND). If ZooKeeper is there, pass names: { "${unknown}": "server1" } to simulate.`
-        : hasFailed
-          ? `They tried ${list(this.#dialed)}${this.#hasDialedServer ? "" : "; the servers are at world.connectString"}.`
-          : "None tried to connect.";
     const hasTried = hasFailed && !this.#hasDialedServer && isForZooKeeper;
-    return { text: `No process got a ZooKeeper session in any run. ${why}`, hasTried };
+    const [host] = this.#unknownNames;
+    if (host !== undefined) return { ...warning("unknown-host", { hosts: list(this.#unknownNames), host }), hasTried };
+    const tried = `They tried ${list(this.#dialed)}${this.#hasDialedServer ? "" : "; the servers are at world.connectString"}`;
+    return { ...warning("no-session", { attempts: hasFailed ? tried : "None tried to connect" }), hasTried };
   }
 }

@@ -1,4 +1,6 @@
 /** The option `intended`, which silences the warnings that its entries match. */
+import { warning } from "./warning.ts";
+import type { Warning } from "./warning.ts";
 
 type Pattern = string | RegExp;
 
@@ -12,24 +14,29 @@ export class Intended {
   }
 
   /** `except`: an entry that does not count. */
-  silences(warning: string, except?: Pattern): boolean {
-    const matches = this.#entries.filter((entry) => entry !== except && matchFirstLine(entry, warning));
+  silences(one: Warning, except?: Pattern): boolean {
+    const matches = this.#entries.filter((entry) => entry !== except && isEntryFor(one, entry));
     for (const entry of matches) this.#unused.delete(entry);
     return matches.length > 0;
   }
 
   /** The warnings that no entry silences. */
-  filter(warnings: Iterable<string | undefined>): string[] {
-    return [...warnings].filter((warning): warning is string => warning !== undefined && !this.silences(warning));
+  filter(warnings: Iterable<Warning | undefined>): Warning[] {
+    return [...warnings].filter((one): one is Warning => one !== undefined && !this.silences(one));
   }
 
   /** A warning for each entry that has silenced nothing so far. Only another entry can silence that warning. */
-  describeUnused(): string[] {
-    const describe = (entry: Pattern): string =>
-      `The entry ${String(entry)} of the option intended has silenced nothing. If its warning is gone, remove the entry.`;
+  describeUnused(): Warning[] {
+    const describe = (entry: Pattern): Warning => warning("intended-unused", { entry: String(entry) });
     const reported = [...this.#unused].filter((entry) => !this.silences(describe(entry), entry));
     return reported.filter((entry) => this.#unused.has(entry)).map(describe);
   }
+}
+
+function isEntryFor({ id, text, message, formerText = text }: Warning, entry: Pattern): boolean {
+  // A quotation from the console may end with the id.
+  const quoted = typeof entry === "string" ? entry.replace(new RegExp(` ?\\[${id}]$`), "") : entry;
+  return entry === id || [text, message, formerText].some((one) => matchFirstLine(quoted, one));
 }
 
 /** The match must begin in the first line. The further lines of a failed assertion quote data, which may contain any text. */

@@ -64,7 +64,7 @@ export class Runner implements ProcessControl {
   readonly coverage: RunCoverage = new RunCoverage();
   readonly calls: CallTriggers = new CallTriggers(this);
   readonly treeReads: TreeReads = new TreeReads();
-  readonly checks: Checks = new Checks(this.coverage.findings);
+  readonly checks: Checks = new Checks(this.coverage.warnings);
   readonly timeouts: Timeouts = new Timeouts(this);
   readonly writtenFaults: WrittenFaults = new WrittenFaults(
     () => this.backend.faultLog,
@@ -97,8 +97,7 @@ export class Runner implements ProcessControl {
     runtime.onError = (actor, error) => this.#processes.get(actor.name)!.threw(actor, error);
     runtime.onLog = this.log;
     runtime.allowedAddons = plan.allowAddons ?? [];
-    runtime.onWarning = (text) => this.coverage.notes.add(text);
-    runtime.onFinding = (key, text) => this.coverage.findings.raise(key, text);
+    runtime.warnings = this.coverage.warnings;
     runtime.onStop = ({ name }) => this.#processes.get(name)!.stop();
     runtime.onSignal = (pid, signal) => {
       const target = this.supervisors.find(({ process: { actor } }) => actor?.pid === pid && actor.alive);
@@ -144,7 +143,7 @@ export class Runner implements ProcessControl {
 
   process<T>(name: string, main: Main<T> | string | URL, options: ProcessOptions = {}): SimulatedProcess<T> {
     if (this.#processes.has(name) || this.servers.includes(name)) throw new Error(`the name ${name} is already in use`);
-    for (const note of validateProcess(name, main, options)) this.coverage.notes.add(note);
+    for (const unknown of validateProcess(name, main, options)) this.coverage.warnings.add(unknown);
     const process = new SimulatedProcess<T>(name, options, this);
     const supervisor = new Supervisor(this, process as SimulatedProcess, main);
     this.#processes.set(name, supervisor);

@@ -183,11 +183,7 @@ export class Supervisor {
     const { idle } = actor;
     if (this.#phase === "returned") this.#isBackground = !idle;
     if (!idle) return;
-    if (typeof this.#main === "string" && !actor.hasActed) {
-      this.#runner.coverage.notes.add(
-        `${actor.name} ended without using the network or a timer. Its module must start its work when loaded, or in its default export.`,
-      );
-    }
+    if (typeof this.#main === "string" && !actor.hasActed) actor.warnings.raise("idle-module", actor);
     if (this.#phase === "returned" && !actor.exitCode) this.#phase = "main";
     else if (!this.#hasEmittedBeforeExit && actor.events.listenerCount("beforeExit") > 0) {
       this.#hasEmittedBeforeExit = true;
@@ -254,9 +250,8 @@ export class Supervisor {
       if (actor.exitCode !== exitCode) return this.threw(actor, new ProcessExit(actor.exitCode ?? 0));
       const isStopping = this.#phase === "stopping";
       if (error.code === 0 || (isStopping && error.code === 128 + constants.signals.SIGTERM)) {
-        if (!isStopping && (actor.name === TEST || (process.options.daemon === true && !actor.hasActed))) {
-          runner.coverage.notes.add(`${actor.name} exited with code 0 before the run ended, and did not restart.`);
-        }
+        if (!isStopping && (actor.name === TEST || (process.options.daemon === true && !actor.hasActed)))
+          actor.warnings.raise("early-exit", actor);
         runner.log(actor.name, `exits with code ${error.code}`);
         const down = isStopping ? this.downAfterStop : Infinity;
         if (down === Infinity) process.finish({ value: undefined });
@@ -288,9 +283,9 @@ export class Supervisor {
   }
 
   #reportUncalled(name: string): void {
-    const text = `${name === TEST ? "The body" : `main of ${name}`} did nothing but return a function, which the kit does not call. Pass that function itself.`;
+    const subject = name === TEST ? "The body" : `main of ${name}`;
     if (name !== TEST || this.#runner.clients.length === 0)
-      this.#runner.coverage.findings.raise(`${this.role} uncalled`, text);
+      this.#runner.coverage.warnings.raise("uncalled-function", { subject }, `${this.role} uncalled`);
   }
 
   /** The process is about to be restarted after `thrown`. */
@@ -302,8 +297,8 @@ export class Supervisor {
     for (const culprit of culprits) {
       const facts = coverage.hasFaults ? circumstances.describe(culprit) : undefined;
       const hidden = describeHidden({ process: actor.name, role: this.role, thrown, culprit, facts });
-      if (isSameError(hidden.error, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown);
-      else coverage.findings.raise(hidden.key, hidden.text, hidden.error, hidden.formerText);
+      if (isSameError(hidden.error!, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown);
+      else coverage.warnings.add(hidden);
     }
   }
 

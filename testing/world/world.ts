@@ -119,7 +119,7 @@ export class World {
     within ??= this.scaled(30_000) + (this.runner.plan.learnedPeriod ?? 0);
     const began = this.now;
     const origin = new Origin("a world.until");
-    const truth = new Truth(this.runner.coverage.findings, `world.until(${String(condition).replace(/\s+/g, " ")})`);
+    const truth = new Truth(this.runner.coverage.warnings, `world.until(${String(condition).replace(/\s+/g, " ")})`);
     for (let value = valueOrFalseIfNoTree(condition); !truth.of(value); value = valueOrFalseIfNoTree(condition)) {
       if (this.now >= within + (isDefault ? Math.max(began, this.runner.timeouts.outageUntil) : began))
         throw new AssertionError({

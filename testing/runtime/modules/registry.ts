@@ -128,11 +128,8 @@ export class ModuleRegistry {
 
   #load(file: string, parent: string = ""): Module {
     // Test runners do not apply mocks to what installed packages import.
-    if (parent !== "" && !isInstalled(parent) && outOfSimulation(() => isMocked(file))) {
-      this.#process?.warn(
-        `The test mocks ${file}, but ${parent} gets the real module. Mocks reach a process only through import statements, under vitest 4 or newer.`,
-      );
-    }
+    if (parent !== "" && !isInstalled(parent) && outOfSimulation(() => isMocked(file)))
+      this.#process?.warnings.raise("ignored-mock", { file, parent });
     if (file in this.#cache) return this.#cache[file]!;
     const isOwn = file.startsWith(OWN_FOLDER);
     if (isOwn && isSandboxed) {

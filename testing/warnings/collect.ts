@@ -1,0 +1,69 @@
+/** Collects the warnings of one run, and those of all runs of a test. */
+import { plural } from "../../sim/base/text.ts";
+import type { Intended } from "./intended.ts";
+import type { Facts, Warning, WarningId } from "./warning.ts";
+import { warning } from "./warning.ts";
+
+const SLIPS_MAX = 10;
+const DECLARE = "If this is intended, quote a part of this warning in the option intended.";
+const isSlip = ({ level }: Warning): boolean => level === "slip" || level === "suspicion";
+
+export class RunWarnings {
+  readonly raised: Map<string, Warning> = new Map();
+  readonly refuted: Set<string> = new Set();
+
+  raise<Id extends WarningId>(id: Id, facts: Facts<Id>, key?: string): void {
+    this.add(warning(id, facts, key));
+  }
+  add(one: Warning | undefined): void {
+    if (one !== undefined && !this.raised.has(one.text)) this.raised.set(one.text, one);
+  }
+  has(key: string): boolean {
+    return [...this.raised.values()].some((one) => one.key === key);
+  }
+  /** No suspicion with this key is reported, whichever run raises it. */
+  refute(key: string): void {
+    this.refuted.add(key);
+  }
+  /** For the report of a failure. */
+  get notes(): string[] {
+    return [...this.raised.values()].filter(({ level }) => level === "unsound").map(({ text }) => text);
+  }
+}
+
+/** Saves the run that has shown `error`, and returns a sentence on how to replay it. */
+export type SaveRun = (error: string) => string;
+
+/** Keeps the first warning of each key that `intended` does not silence. */
+export class TestWarnings {
+  readonly #first = new Map<string, Warning>();
+  readonly #refuted = new Set<string>();
+  readonly #intended: Intended;
+  readonly #silenced = new Set<string>();
+
+  constructor(intended: Intended) {
+    this.#intended = intended;
+  }
+
+  addAll({ raised, refuted }: RunWarnings, save?: SaveRun): void {
+    for (const key of refuted) this.#refuted.add(key);
+    for (const one of raised.values()) this.add(one, save);
+  }
+  add(one: Warning, save?: SaveRun): void {
+    const { key, text, error, lacksPlace = false } = one;
+    if (this.#intended.silences(one)) return void this.#silenced.add(key);
+    if (this.#first.has(key) || (lacksPlace && this.#silenced.has(key))) return;
+    const replay = error && save && this.all.filter(isSlip).length < SLIPS_MAX ? `\n${save(error)}` : "";
+    this.#first.set(key, isSlip(one) ? { ...one, text: `${text} ${DECLARE}${replay}` } : one);
+  }
+  get all(): Warning[] {
+    return [...this.#first.values()].filter(({ key }) => !this.#refuted.has(key));
+  }
+}
+
+/** The warnings that are worth showing at once. */
+export function shortList(warnings: readonly Warning[]): Warning[] {
+  const hidden = new Set(warnings.filter(isSlip).slice(SLIPS_MAX));
+  const more = warning("more-warnings", { count: plural(hidden.size, "more warning") });
+  return [...warnings.filter((one) => !hidden.has(one)), ...(hidden.size > 0 ? [more] : [])];
+}
