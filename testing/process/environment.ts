@@ -50,7 +50,7 @@ export interface Environment {
    * - `callSite.getLineNumber()`: in an ES module or TypeScript, the line of the compiled code. The kit's reports have
    *   the source's line.
    * - `error.stack`: names an ES module by its path, not by its URL.
-   * - `function.toString()`: in an ES module or TypeScript, the compiled text.
+   * - `function.toString()`: in an ES module or TypeScript, the compiled text, with calls of `__name` as under tsx.
    * - `this in an imported function`: an object, not `undefined`.
    * - `typeof arguments`: `"object"` at the top level of an ES module.
    * - `namespace.__esModule`: `true`.

@@ -8,7 +8,6 @@ import type * as Esbuild from "esbuild";
 import type { Import, Unlinked } from "../../syntax/esm.ts";
 import { hasDynamicImport, unlink } from "../../syntax/esm.ts";
 import { COMMONJS_VARIABLES, compilesAsCommonJs, usesSymbol } from "../../syntax/modules.ts";
-import { hasRenamed, hoistNameHelper } from "../../syntax/names.ts";
 import type { Callback } from "../patch.ts";
 import { isSandboxed, RealModule } from "../../platform/platform.ts";
 import { sandboxContext, withJestCoverage } from "./jest.ts";
@@ -26,6 +25,13 @@ const HOOKS = "__vivarium";
 /** The symbols under which undici keeps its dispatcher on `globalThis`. */
 const UNDICI = "undici.globalDispatcher.";
 const TYPED = /\.([cm]?ts|[jt]sx)$/;
+/**
+ * In an import cycle, a function may be called before its module has set the variable with the helper of `keepNames`. So that
+ * helper becomes a declaration. It comes before the user's code, and so before any template literal.
+ */
+const NAME_HELPER = /^([^`]*?\n)var (__name\d*) = \(target, value\) => __defProp\d*\(target, "name", .*;/;
+const HOISTED_NAME_HELPER =
+  '$1function $2(target, value) { return ({}).constructor.defineProperty(target, "name", { value, configurable: true }); }';
 const compiled = new Map<string, Compiled>();
 const sourceMaps = new Map<string, string>();
 const load = RealModule.createRequire(import.meta.url);
@@ -97,7 +103,7 @@ function compileEsm(file: string, source: string): Compiled {
 
 function transform(file: string, source: string, format: "cjs" | "esm", mayAwait: boolean = false): Unlinked {
   const input = withDecoratorMetadata(file, source) ?? source;
-  const options: Esbuild.TransformOptions = {
+  const { code, map } = esbuild().transformSync(input, {
     tsconfigRaw: JSON.stringify({ compilerOptions: TYPED.test(file) ? projectOf(file)?.compilerOptions : {} }),
     format,
     sourcefile: file,
@@ -108,17 +114,14 @@ function transform(file: string, source: string, format: "cjs" | "esm", mayAwait
       "import.meta": `${HOOKS}.meta`,
       ...(usesSymbol(file, source, UNDICI) && { globalThis: `${HOOKS}.undiciGlobal` }),
     },
+    keepNames: true,
     charset: "utf8",
     legalComments: "none",
     sourcemap: true,
     sourcesContent: !/[/\\]node_modules[/\\]/.test(file),
-  };
-  let output = esbuild().transformSync(input, options);
-  // `keepNames` adds calls to the text of functions and slows them, so only the files that need it get it.
-  const keepNames = hasRenamed(source, output);
-  if (keepNames) output = esbuild().transformSync(input, { ...options, keepNames });
-  sourceMaps.set(file, output.map);
-  return unlink(file, keepNames ? hoistNameHelper(output) : output.code, HOOKS);
+  });
+  sourceMaps.set(file, map);
+  return unlink(file, code.replace(NAME_HELPER, HOISTED_NAME_HELPER), HOOKS);
 }
 
 /** `filename`: what call sites report. */
