@@ -7,8 +7,10 @@ import { Expectation, isTracked } from "./expectation.ts";
 import { noteFailure } from "./failed-assertions.ts";
 import { jestMatchers, jestState } from "../platform/jest.ts";
 import { isVitest, reportMissing, runningTests, vitestExports } from "../platform/vitest.ts";
+import { isLoss } from "../base/errors.ts";
 
 type WithTest = (this: object, test: object) => object;
+type MatcherContext = { readonly isNot?: boolean; readonly error?: Error; readonly promise?: string };
 
 const patched = new WeakSet<object>();
 let isJestPatched = false;
@@ -103,8 +105,9 @@ function observeJestCount(state: { readonly assertionCalls?: number }): void {
 function observeJestMatchers(): void {
   const matchers = jestMatchers();
   for (const name of Object.keys(matchers).filter((one) => !one.endsWith("Snapshot"))) {
-    wrap<{ readonly isNot?: boolean; readonly error?: Error }>(matchers, name, (_process, real, args, context) => {
+    wrap<MatcherContext>(matchers, name, (_process, real, args, context) => {
       const result = attemptSync(() => real(...args)) as { readonly pass?: boolean; message?(): string } | undefined;
+      if (result?.pass === false && !context.isNot && context.promise === "rejects" && isLoss(args[0])) throw args[0];
       if (result?.pass === (context.isNot === true) && !isInAttempt())
         noteFailure(context.error ?? new Error(result.message?.()));
       return result;

@@ -70,7 +70,8 @@ export class Expectation {
   #open: Set<Expectation>;
   readonly #subject: unknown;
   #isSoft = false;
-  /** The lost connection or session with which the subject of `resolves` has rejected. */
+  #isNegated = false;
+  /** The lost connection or session with which the subject of `resolves` or `rejects` has rejected. */
   #loss: unknown;
 
   constructor(process: ProcessActor, dialect: Dialect, subject: unknown) {
@@ -100,6 +101,7 @@ export class Expectation {
   }
 
   #read(target: object, key: string): unknown {
+    this.#isNegated ||= key === "not";
     if (key === "resolves" || key === "rejects") {
       this.promise = key;
       this.#dialect.detach?.(target);
@@ -173,7 +175,8 @@ export class Expectation {
   #follow(promise: Promise<unknown>): void {
     promise.catch((reason: unknown) => {
       if (this.promise === "rejects") noteExpected(reason);
-      else if (isLoss(reason)) this.#loss = reason;
+      // If `rejects.not` fails, the test has ruled out this very error.
+      if (isLoss(reason) && !(this.promise === "rejects" && this.#isNegated)) this.#loss = reason;
     });
   }
 
@@ -191,7 +194,7 @@ export class Expectation {
   /** A soft assertion does not throw, so it fails the run directly. A condition or a wait handles its own errors. */
   #fail(error: unknown): void {
     // As in `expect(await call)`, no assertion has been made.
-    if (this.#loss !== undefined) throw this.#loss;
+    if (this.#loss !== undefined) throw (noteExpected(error), this.#loss);
     if (this.#isSoft && this.origin !== undefined && !isInAttempt()) return this.process.threw(markFailure(error));
     noteFailure(error);
     throw error;

@@ -6,9 +6,10 @@ import { callers, isUserSite } from "../platform/platform.ts";
 import { running } from "../runtime/process-actor.ts";
 import { attempt, attemptSync } from "./attempts.ts";
 import { noteExpected, noteFailure } from "./failed-assertions.ts";
+import { isLoss } from "../base/errors.ts";
 
 const ASSERT_FRAME = /^node:(internal\/)?(assert|test_runner)|[/\\](node-assert|runtime[/\\]patch)\.[jt]s:/;
-const realRejects = assert.rejects;
+const REAL = { rejects: assert.rejects, doesNotReject: assert.doesNotReject };
 
 export function observeNodeAssert(): void {
   // The function `assert` itself cannot be replaced. The constructor of its error assigns this property.
@@ -23,20 +24,27 @@ export function observeNodeAssert(): void {
     wrap(owner, "throws", (_process, real, [subject, ...rest]) =>
       real(isCallback(subject) ? () => attemptSync(subject) : subject, ...rest),
     );
-    put(owner, "rejects", rejects);
+    for (const name of ["rejects", "doesNotReject"] as const) put(owner, name, assertRejection.bind(undefined, name));
   }
 }
 
-async function rejects(subject: unknown, ...rest: unknown[]): Promise<void> {
-  if (types.isPromise(subject)) subject.catch(noteExpected);
-  const observed = isCallback(subject) && running() !== undefined ? () => attempt(subject) : subject;
+/** If the call has lost its connection and the assertion does not expect that, rejects with the loss, as `await` does. */
+async function assertRejection(name: keyof typeof REAL, subject: unknown, ...rest: unknown[]): Promise<void> {
+  let reason: unknown;
+  const follow = (call: unknown): unknown => {
+    if (types.isPromise(call)) call.catch((error: unknown) => noteExpected((reason = error)));
+    return call;
+  };
+  const observed = running() && (isCallback(subject) ? () => follow(attempt(subject)) : follow(subject));
   try {
-    await Reflect.apply(realRejects, assert, [observed, ...rest]);
+    await Reflect.apply(REAL[name], assert, [observed ?? subject, ...rest]);
   } catch (error) {
+    const isRuledOut = name === "doesNotReject" && typeof (rest[0] ?? "") !== "string";
+    if (isLoss(reason) && !isRuledOut) throw (noteExpected(error), reason);
     if (!(error instanceof assert.AssertionError)) throw error;
-    // Node chooses this word by comparing its own function with `assert.rejects`, which is now this one.
-    for (const key of error.operator === "rejects" ? (["message", "stack"] as const) : [])
-      error[key] = error[key]!.replace("Missing expected exception", "Missing expected rejection");
+    // Node chooses this word by comparing its own function with that of `assert`, which is now this one.
+    for (const key of error.operator === name ? (["message", "stack"] as const) : [])
+      error[key] = error[key]!.replace(/(Missing expected|Got unwanted) exception/, "$1 rejection");
     // The caller may no longer have been on the stack.
     noteFailure(error);
     throw error;

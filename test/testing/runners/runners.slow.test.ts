@@ -148,12 +148,16 @@ const FINDINGS = `
     await expect(async () => assert.fail()).rejects.toThrow();
     world.loseReply("ann");
     await expect(zk.create("/a")).resolves.toBe("/a");
+  }));
+  test.each([[expect], [imported]])("refusal", (one) => run("refusal", async (world, zk) => {
+    world.loseReply("ann");
+    await one(zk.create("/a")).rejects.toMatchObject({ code: "NOAUTH" });
   }));`;
 
 function expectFindings(output: string) {
   const warned = Array.from(output.matchAll(/^vivarium: (\w+):/gm), ([, name]) => name);
   expect(warned, output).toEqual(["forgotten", "billing", "expect", "resolves", "imported", "assert"]);
-  expect(output).toMatch(/1 failed\W+6 passed/);
+  expect(output).toMatch(/1 failed\W+8 passed/);
 }
 
 test.each(["threads", ...fullOnly("forks")])("vitest with %s: findings show although the console is hidden", (pool) => {
