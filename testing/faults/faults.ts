@@ -8,7 +8,7 @@ import { pick } from "../../sim/base/random.ts";
 import { CLIENT_VISIBLE } from "../../sim/faults/patterns.ts";
 import { drawFaults } from "../../sim/faults/schedule.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
-import { FAULT_KINDS } from "../../sim/faults/table.ts";
+import { FAULT_KINDS, targetsOf } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
 import { isolate } from "../../sim/faults/records.ts";
@@ -181,4 +181,14 @@ function weakened(fault: Fault): Fault {
 function requireKind(kind: string): void {
   if (FAULT_KINDS.some((known) => known.kind === kind)) return;
   throw new RangeError(`there is no fault "${kind}"; there are ${FAULT_KINDS.map((known) => known.kind).join(", ")}`);
+}
+
+/** A client gives up its session only after more than the timeout, and then has a minute to use up its retries. */
+export function longOutage(processes: readonly string[], session: Millis): Extract<Fault, { kind: "partition" }> {
+  return { kind: "partition", groups: [processes, ["servers"]], oneWay: false, lasts: 62_000 + 2 * session };
+}
+
+/** Of the generated faults, only the outages in which a process may give up name the role `servers`. */
+export function isEnsembleOutage(fault: Fault): boolean {
+  return (fault.kind === "crash" || fault.kind === "partition") && targetsOf(fault).includes("servers");
 }

@@ -9,6 +9,7 @@ import type { ProcessActor } from "../runtime/process-actor.ts";
 import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
 import { POLL_MAX } from "../runtime/timers.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
+import { TEST } from "../process/simulated-process.ts";
 
 type Run = RunView & { readonly coverage: RunCoverage; abandonedSessions(): readonly unknown[] };
 type TimerTurn = Extract<Turn, { kind: "timer" }>;
@@ -42,6 +43,12 @@ export class Circumstances {
   /** Since its start, the process has had a loss, or has been told to stop. */
   get wasDisturbed(): boolean {
     return this.actor.deliveries.lastLoss !== undefined || this.isStopping || this.isReplyOverdue;
+  }
+  /** A generated outage of the ensemble, or the recovery from it, is under way, and the process has had no reply in it. */
+  get isCutOff(): boolean {
+    const { outage, outageUntil } = this.#run.coverage.timing;
+    if (outage === undefined || this.#run.now > outageUntil || this.actor.name === TEST) return false;
+    return this.actor.now - this.actor.deliveries.repliedAt >= this.#run.now - toMillis(outage.at) - POLL_MAX;
   }
   get isReplyOverdue(): boolean {
     return this.actor.calls.hasWaited(TIMEOUT_MIN / 2);

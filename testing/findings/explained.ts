@@ -49,7 +49,7 @@ function judgeByOrigin(error: unknown, circumstances: Circumstances): boolean {
   const { turn, losses, isDisconnected } = circumstances.originOf(error);
   const isAbort = circumstances.actor.deliveries.aborts.has(error) || Object(error).name === "AbortError";
   if (circumstances.isStopping && (isAbort || error instanceof ProcessExit)) return true;
-  if (isDisconnected && losses.length > 0) return true;
+  if (circumstances.isCutOff || (isDisconnected && losses.length > 0)) return true;
   if (turn.kind === "timer") {
     if (circumstances.isReplyOverdue || circumstances.hasJustResumed) return true;
     const mayBeLimit = turn.isLimit || turn.delay >= TIMEOUT_MIN;

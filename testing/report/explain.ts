@@ -20,6 +20,7 @@ import type { SavedRun } from "./saved-run.ts";
 import { selfCheck } from "./self-check.ts";
 import { SimulationError } from "./simulation-error.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
+import { isEnsembleOutage } from "../faults/faults.ts";
 
 const LATENCY_SEEDS = 20;
 const OUTSIDE =
@@ -88,8 +89,10 @@ export async function explain(
   const violation = isSame ? again.violation! : failed.violation!;
   const findings = new Set([...notes, ...failed.coverage.warnings.notes, ...again.coverage.warnings.notes]);
   if (again.coverage.cutShort !== undefined) findings.add(again.coverage.cutShort.text);
-  for (const { when } of failed.drawn ? failed.faults : []) {
-    if ("passes" in when && isTimerPoint(when))
+  for (const { when, fault } of failed.drawn ? failed.faults : []) {
+    if (isEnsembleOutage(fault))
+      findings.add("An outage of ZooKeeper was generated. The option faultPeriod limits the length of outages.");
+    else if ("passes" in when && isTimerPoint(when))
       findings.add(
         `An outage was generated to outlast a ${when.passes} in ${when.process}. A process that may give up then needs restartAfter; faultPeriod limits the length of outages.`,
       );

@@ -170,18 +170,19 @@ async function letFaultsEnd(runner: Runner, isIdle: () => boolean): Promise<bool
 }
 
 /**
- * Waits for the end of an outage that is to outlast a timeout, even if all processes finish: what they have abandoned
+ * Waits for the end of a generated outage and of the backoff after it, even if all processes finish: what they have abandoned
  * acts only then. Goes past `periodEnd` only while the test cannot count on the healing. True if there was an outage.
  */
 async function letOutageEnd(runner: Runner, periodEnd: Millis): Promise<boolean> {
-  const { plan, timeouts, writtenFaults, coverage } = runner;
-  if (timeouts.outageUntil <= runner.now) return false;
+  const { plan, writtenFaults } = runner;
+  const { timing } = runner.coverage;
+  if (timing.outageUntil <= runner.now && timing.outage === undefined) return false;
   const mustHeal = (): boolean =>
-    (plan.faultPeriod ?? plan.troubleFor) !== undefined ||
-    writtenFaults.isAnyActive ||
-    coverage.timing.isBodyTimed(runner);
-  await runner.pass(Math.max(0, Math.min(periodEnd, timeouts.outageUntil) - runner.now));
-  await runner.pass(Math.max(0, timeouts.outageUntil - runner.now), mustHeal);
+    (plan.faultPeriod ?? plan.troubleFor) !== undefined || writtenFaults.isAnyActive || timing.isBodyTimed(runner);
+  await runner.pass(Math.max(0, Math.min(periodEnd, timing.outageUntil) - runner.now));
+  await runner.pass(Math.max(0, timing.outageUntil - runner.now), mustHeal);
+  if (runner.violation === undefined && timing.allowForBackoff(runner))
+    await runner.pass(timing.outageUntil - runner.now, mustHeal);
   return true;
 }
 

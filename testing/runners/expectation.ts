@@ -195,7 +195,8 @@ export class Expectation {
   #fail(error: unknown): void {
     // As in `expect(await call)`, no assertion has been made.
     if (this.#loss !== undefined) throw (noteExpected(error), this.#loss);
-    if (this.#isSoft && this.origin !== undefined && !isInAttempt()) return this.process.threw(markFailure(error));
+    if (this.#isSoft && this.origin !== undefined && !isInAttempt())
+      return this.process.threw(markFailure(error, "matcher"));
     noteFailure(error);
     throw error;
   }

@@ -31,6 +31,7 @@ export class Deliveries implements Situation {
   losses: readonly Loss[] = [];
   isDisconnected = false;
   lastLoss: Loss | undefined;
+  repliedAt: Millis = -Infinity;
   /** By the reason of each abort. Cleanup may take many turns before that reason ends the process. */
   readonly aborts: Map<unknown, Situation> = new Map();
   readonly #clock: { readonly now: Millis };
@@ -53,6 +54,7 @@ export class Deliveries implements Situation {
   }
   /** Not for the reply to cleanup, which a `finally` block awaits while an error is on its way. */
   replied(): void {
+    this.repliedAt = this.#clock.now;
     this.turn = MESSAGE;
     if (this.losses.length > 0) this.losses = this.losses.filter(({ kind }) => kind === "lock");
   }

@@ -24,12 +24,14 @@ import type { Race } from "./races.ts";
 import { findRaces, RaceQueue } from "./races.ts";
 import type { ProcessPoint, RunSearch } from "../faults/run-search.ts";
 import { RunWarnings } from "../warnings/collect.ts";
+import { planEnsembleOutages } from "./ensemble-outages.ts";
+import type { Limits } from "./ensemble-outages.ts";
 
 /** What distinguishes a run from the others of its test. */
 export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "learnedPeriod">;
 type Runs<Result = void> = Generator<NextRun, Result, Outcome>;
 
-export interface SearchOptions {
+export interface SearchOptions extends Limits {
   /** The first seed, the distance between two, and their number. */
   readonly first: number;
   readonly step: number;
@@ -37,13 +39,9 @@ export interface SearchOptions {
   /** The real time for the search is used up. */
   readonly isOutOfTime: () => boolean;
   readonly isGenerated: boolean;
-  readonly mayPartition: boolean;
   readonly isExhaustive: boolean;
   /** The test may depend on getting each of its seeds, so none is replaced by a repetition. */
   readonly needsEverySeed: boolean;
-  /** The default fault period, or the one that the test has set. */
-  readonly period: Millis;
-  readonly isPeriodSet: boolean;
 }
 
 /** A run without faults, with the points at which a fault can strike and the kinds that it passed only later. */
@@ -68,6 +66,8 @@ const STRATEGIES = [
 ] as const;
 /** What the code does may depend on the seed, so the probe is repeated. */
 const PROBE_EVERY = 2 * STRATEGIES.length;
+/** Outages of the ensemble are slow, so they come last in each hundred runs, and get a twelfth of them. */
+const ROUND = 100;
 
 export class Search {
   readonly warnings: RunWarnings = new RunWarnings();
@@ -84,6 +84,7 @@ export class Search {
   #clock: ClockSteps | undefined;
   #clockSteps = 0;
   #everydayEvents = 0;
+  #ensembleOutages: NextRun[] = [];
   #isComplete = false;
   #isOutOfTime = false;
 
@@ -127,11 +128,19 @@ export class Search {
   *#sample(): Runs {
     const { first, step, count, isGenerated, needsEverySeed } = this.#options;
     const repeats = count >= PLANNED_FROM && !needsEverySeed;
+    const round = Math.min(count, ROUND);
+    const outagesFrom = round - 1 - Math.round(round / 12);
     let firstHash: number | undefined;
     for (let nth = 0; nth < (repeats ? count - 1 : count); nth++) {
       if (nth > 0 && this.#endsByTime()) {
         if (nth < PLANNED_FROM) return;
         break;
+      }
+      if (nth % round === outagesFrom && this.#ensembleOutages.length === 0)
+        this.#ensembleOutages = this.#planOutages();
+      if (nth % round >= outagesFrom && this.#ensembleOutages.length > 0) {
+        yield this.#ensembleOutages.shift()!;
+        continue;
       }
       const seed = first + nth * step;
       const strategy = count < PLANNED_FROM ? "random" : STRATEGIES[nth % STRATEGIES.length]!;
@@ -192,6 +201,12 @@ export class Search {
     return atPoints(this.#chooser(aim, prng.chance(1, 3) ? delays.afterFaults() : delays.observe()));
   }
 
+  #planOutages(): NextRun[] {
+    const { points, again } = this.#probed;
+    const run = { seed: again.seed, drawn: true, ...this.#lasting() };
+    return planEnsembleOutages(points, this.#options).map((faults) => ({ ...run, faults }));
+  }
+
   /** Crashes a process that owns an ephemeral node, restarts it late, and delays its calls or another process's. */
   #restart(): RunSearch["choose"] | undefined {
     const prng = this.#prng;
@@ -235,7 +250,7 @@ export class Search {
 
   #learn(seed: number, outcome: Outcome): void {
     this.#horizon.learn(outcome.coverage.timing);
-    if (this.#options.mayPartition) this.#outages.learn(seed, outcome, this.#horizon.period);
+    if (this.#options.kinds.includes("partition")) this.#outages.learn(seed, outcome, this.#horizon.period);
   }
 
   #lasting(period: Millis = this.#horizon.period): Pick<NextRun, "learnedPeriod"> {
@@ -272,6 +287,7 @@ export class Search {
     const needed = queue.length + probes + this.#outages.pending;
     const mayNeedMore = runs - probes < queue.length;
     for (; runs < needed && mayGoOn(); runs++) yield* this.#outages.run(this.#lasting());
+    for (const run of this.#planOutages()) if (mayGoOn()) yield (runs++, run);
     this.#isComplete = needed <= runs && !this.#horizon.needsProbe;
 
     if (missed > 0) {

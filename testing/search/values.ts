@@ -169,7 +169,7 @@ class CallCounter implements RunObserver, Calls {
   #runner: Runner | undefined;
 
   get hosts(): readonly string[] {
-    return [...this.#runner!.servers, ...this.#runner!.clients];
+    return ["servers", ...this.#runner!.servers, ...this.#runner!.clients];
   }
 
   attach(runner: Runner): void {

@@ -35,6 +35,7 @@ export interface Summary {
    *   after a loss.
    * - any other error or exit, after the loss of a connection or session: excused until the process gets another reply.
    *   None counts while it closes or deletes its own ephemeral node.
+   * - any other error or exit, in a generated outage of ZooKeeper: excused until the process gets another reply.
    * - any other error or exit, after a recipe has lost its lock: excused until the process creates or sets a node.
    * - any other error or exit, at a time limit or a timer of at least 100 ms: excused if a reply is overdue, or if a
    *   fault or the recovery from it reached into the second half of that time.

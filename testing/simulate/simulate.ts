@@ -8,7 +8,7 @@ import { Prng } from "../../core/base/prng.ts";
 import { readBackup } from "../backend/backup.ts";
 import type { Summary } from "./coverage.ts";
 import { Coverage } from "./coverage.ts";
-import { GENERATED, scaled } from "../faults/faults.ts";
+import { CLIENT_FAULTS, GENERATED, scaled } from "../faults/faults.ts";
 import type { Caller, SimulateOptions } from "./options.ts";
 import { validateOptions } from "./options.ts";
 import { failingOn } from "../properties/properties.ts";
@@ -217,7 +217,7 @@ async function runValidated<Values>(
     count: shareOf((limit ?? runs) - examples.length),
     isOutOfTime,
     isGenerated,
-    mayPartition: (plan.faults as readonly unknown[] | undefined)?.includes("partition") ?? true,
+    kinds: plan.faults ?? CLIENT_FAULTS,
     isExhaustive: exhaustive,
     needsEverySeed: !isGenerated && options.runs !== undefined,
     period: period ?? scaled(FAULT_PERIOD, plan),

@@ -6,9 +6,15 @@ import { TEST } from "../process/simulated-process.ts";
 import { durationOf } from "../faults/written-faults.ts";
 import type { RunView } from "./run-view.ts";
 import type { Fault } from "../../sim/faults/table.ts";
+import type { Strike } from "../../sim/faults/fault-log.ts";
+import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 
 /** The faults that have struck, and those that the test has not written. */
 type Faults = { readonly hits: Iterable<Fault>; readonly generated: { has(fault: Fault): boolean } };
+
+/** After an outage, the time for a client that the code has abandoned to connect. */
+const RECOVERY: Millis = 2000;
+const BACKOFF_FACTOR_MAX = 5;
 
 export interface Timeout {
   readonly when: CallPoint;
@@ -21,6 +27,8 @@ export interface Timeout {
   readonly call: string;
   /** The hosts that its process waits for. */
   readonly peers: readonly string[];
+  /** Its session timeout, if those hosts are the servers. */
+  readonly session: Millis | undefined;
 }
 
 export interface PendingTimer {
@@ -50,10 +58,29 @@ export class Timing {
   firstHealedAt: Millis = Infinity;
   /** The timeouts that processes set until then. */
   readonly timeouts: Map<CallPoint, Timeout> = new Map();
+  /** The generated outage of the ensemble. */
+  outage: Strike | undefined;
+  /** The world's time when the generated outages, and the recovery from them, will be over. */
+  outageUntil: Millis = 0;
   #lastDeadline: Millis = 0;
 
   processStarted(now: Millis): void {
     this.lastStart = now - this.from;
+  }
+  outageEnds(at: Millis): void {
+    this.outageUntil = Math.max(this.outageUntil, at + RECOVERY);
+  }
+  /** A backoff grows with the outage of the ensemble, so recovery includes the timers that were set since it began. */
+  allowForBackoff({ now, supervisors }: RunView): boolean {
+    if (this.outage === undefined) return false;
+    const age = now - this.outage.at / MICROS_PER_MILLI;
+    for (const actor of supervisors.map(({ process }) => process.actor!).filter(({ alive }) => alive))
+      for (const { at, delay, every } of actor.timers) {
+        const left = Math.ceil(at - actor.now);
+        if (every === undefined && delay - left <= age && delay <= BACKOFF_FACTOR_MAX * age)
+          this.outageEnds(now + left);
+      }
+    return this.outageUntil > now;
   }
   /** The body waits for a condition with a time limit of its own choice. */
   bodyWaitsUntil(deadline: Millis): void {

@@ -12,16 +12,15 @@ import { kindOfText } from "../runtime/points.ts";
 import type { Timeout } from "../state/timing.ts";
 import type { RunView } from "../state/run-view.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
+import { DEFAULT_SESSION } from "../faults/faults.ts";
 
-type NewTimer = Omit<Timeout, "call" | "peers">;
+type NewTimer = Omit<Timeout, "call" | "peers" | "session">;
 
 const MODULE_TIMER = "module timer";
 const TIMER = /^(module )?timer of \d+ ms$/;
 /** The time from setting a timeout to the call, which may have to connect first. */
 const CALL_WITHIN: Millis = 20;
 const CALLS: ReadonlySet<Passed["type"]> = new Set(["connected", "request", "written", "read", "send", "close"]);
-/** After an outage, the time for a client that the code has abandoned to connect. */
-const RECOVERY: Millis = 2000;
 
 export function isTimerPoint({ passes }: CallPoint): boolean {
   return TIMER.test(passes);
@@ -37,15 +36,9 @@ export class Timeouts {
   /** By process, the timers that it has set since its last call. */
   readonly #unmatched = new Map<string, Set<NewTimer>>();
   #waiting: { readonly when: CallPoint; readonly fault: Fault }[] = [];
-  #outageUntil: Millis = 0;
 
   constructor(runner: Run) {
     this.#runner = runner;
-  }
-
-  /** When the generated outages that timers have triggered, and the recovery from them, will be over. */
-  get outageUntil(): Millis {
-    return this.#outageUntil;
   }
 
   arm(when: CallPoint, fault: Fault): void {
@@ -82,8 +75,9 @@ export class Timeouts {
   #found(timer: NewTimer, call: string, peer: string | undefined): void {
     const { servers, coverage } = this.#runner;
     const peers = peer === undefined || servers.includes(peer) ? servers : [peer];
+    const session = peers === servers ? this.#runner.scaled(DEFAULT_SESSION) : undefined;
     if (peer !== timer.when.process && !coverage.timing.timeouts.has(timer.when))
-      coverage.timing.timeouts.set(timer.when, { ...timer, call, peers });
+      coverage.timing.timeouts.set(timer.when, { ...timer, call, peers, session });
   }
   #countOf({ process, passes }: Omit<CallPoint, "nth">): number {
     return this.#counts.get(`${process} ${passes}`) ?? 0;
@@ -94,7 +88,7 @@ export class Timeouts {
       const { when, fault } = due;
       this.#waiting = this.#waiting.filter((other) => other !== due);
       if (runner.coverage.generated.has(fault) && "lasts" in fault) {
-        this.#outageUntil = Math.max(this.#outageUntil, runner.now + fault.lasts + RECOVERY);
+        runner.coverage.timing.outageEnds(runner.now + fault.lasts);
         if (when.passes.startsWith(MODULE_TIMER)) this.moduleOutage = when;
       }
       runner.testActor.later(() => runner.strike(fault));

@@ -205,6 +205,8 @@ export const WARNINGS = {
   },
   /** Fails no test. */
   notice: {
+    "gave-up": ["<name> gave up in an outage of ZooKeeper: <error>. That run ended without its final checks.",
+      "Let it wait longer, pass restartAfter to world.process, or limit outages with faultPeriod."],
     "intended-unused": ["The entry <entry> of the option intended has silenced nothing.",
       "If its warning is gone, remove the entry."],
     "more-warnings": ["<count> will show once these are resolved.",

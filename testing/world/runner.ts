@@ -13,7 +13,7 @@ import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { hostsOf } from "../../sim/faults/table.ts";
 import type { ConnectOptions, Environment } from "../process/environment.ts";
 import type { PlannedFault } from "../faults/faults.ts";
-import { GENERATED, scaled } from "../faults/faults.ts";
+import { DEFAULT_SESSION, GENERATED, isEnsembleOutage, scaled } from "../faults/faults.ts";
 import { TreeReads } from "../state/tree-reads.ts";
 import { SERVER_ROLES } from "../../sim/faults/roles.ts";
 import { hostsOfWhen } from "../../sim/faults/when.ts";
@@ -40,6 +40,7 @@ import { RunCoverage } from "../state/run-coverage.ts";
 import { validateFault } from "../faults/validate.ts";
 import type { Evidence } from "../state/tree-reads.ts";
 import { outOfSimulation } from "../platform/context.ts";
+import { writtenLengthOf } from "../../sim/faults/fault-log.ts";
 
 export interface FinalCheck {
   readonly property: string;
@@ -124,6 +125,11 @@ export class Runner implements ProcessControl {
         !this.coverage.generated.has(scheduled) && !GENERATED.has(scheduled) && !this.exits.has(scheduled);
       const overlap = this.writtenFaults.struck(isWritten);
       if (!this.exits.has(scheduled)) this.coverage.cutShort ??= overlap;
+      if (this.coverage.generated.has(scheduled) && isEnsembleOutage(scheduled)) {
+        this.coverage.timing.outage = backend.faultLog.strikes.at(-1);
+        // A client's attempt to connect may last for a whole session timeout.
+        this.coverage.timing.outageEnds(this.now + writtenLengthOf(fault) + this.scaled(DEFAULT_SESSION));
+      }
       if (fault.kind === "pause") this.#processes.get(fault.host)?.process.actor?.notePause();
       if (fault.kind === "stop" && this.coverage.generated.has(fault)) this.#processes.get(fault.host)?.redeploy();
     };
@@ -165,7 +171,7 @@ export class Runner implements ProcessControl {
 
   strike(fault: Fault): void {
     validateFault(fault);
-    this.#noteHosts({ when: { at: this.now }, fault });
+    if (!this.coverage.generated.has(fault)) this.#noteHosts({ when: { at: this.now }, fault });
     this.backend.strike(fault);
   }
   stop(name: string, down: Millis = Infinity): void {
@@ -341,9 +347,9 @@ export class Runner implements ProcessControl {
   }
   schedule({ when, fault }: ScheduledFault, isGenerated: boolean = false): void {
     if (isGenerated) this.coverage.generated.add(fault);
-    // A named host must exist by the end of the run. Generated `passes` triggers are exempt, because after shrinking
+    // A named host must exist by the end of the run. Generated `passes` triggers and outages are exempt, because after shrinking
     // has removed other faults, their process may never start.
-    if (!isGenerated || !("passes" in when)) this.#noteHosts({ when, fault });
+    if (!isGenerated || !("passes" in when || isEnsembleOutage(fault))) this.#noteHosts({ when, fault });
     if ("logs" in when) this.#logTriggers.arm(when, fault);
     else if ("passes" in when) (isTimerPoint(when) ? this.timeouts : this.calls).arm(when, fault);
     else this.backend.arm(when, fault);

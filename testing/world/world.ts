@@ -121,7 +121,7 @@ export class World {
     const origin = new Origin("a world.until");
     const truth = new Truth(this.runner.coverage.warnings, `world.until(${String(condition).replace(/\s+/g, " ")})`);
     for (let value = valueOrFalseIfNoTree(condition); !truth.of(value); value = valueOrFalseIfNoTree(condition)) {
-      if (this.now >= within + (isDefault ? Math.max(began, this.runner.timeouts.outageUntil) : began))
+      if (this.now >= within + (isDefault ? Math.max(began, this.runner.coverage.timing.outageUntil) : began))
         throw new AssertionError({
           message: `world.until: the condition was not met within ${within} ms: ${String(condition)} (${describeValue(value)})`,
         });

@@ -1,0 +1,60 @@
+/**
+ * Plans the outages in which no process reaches any server. A long one uses up retries and deadlines, however the code
+ * counts them. A restart of all servers at a lost reply lets a new session meet the unfinished work of its predecessor,
+ * which the servers keep for another timeout.
+ */
+import { crashAt, faultAt } from "../../sim/faults/records.ts";
+import type { ProcessPoint } from "../faults/run-search.ts";
+import { longOutage } from "../faults/faults.ts";
+import type { ScheduledFault } from "../../sim/faults/table.ts";
+import { TEST } from "../process/simulated-process.ts";
+import type { Millis } from "../../core/actor.ts";
+
+type Schedule = ScheduledFault[];
+
+export interface Limits {
+  /** The kinds of fault that the test allows. */
+  readonly kinds: readonly unknown[];
+  /** The default fault period, or the one that the test has set. */
+  readonly period: Millis;
+  readonly isPeriodSet: boolean;
+}
+
+/** The most promising first. `passed`: the points of a run without faults. */
+export function planEnsembleOutages(passed: readonly ProcessPoint[], limits: Limits): Schedule[] {
+  const { kinds } = limits;
+  const points = passed.filter(({ process }) => process !== TEST);
+  const long = kinds.includes("partition") || kinds.includes("crash") ? longOutages(points, limits) : [];
+  const restarts = kinds.includes("crash") && kinds.includes("cut") ? restartsAtWrites(points) : [];
+  return [...long.flatMap((one, i) => [one, ...restarts.slice(i, i + 1)]), ...restarts.slice(long.length)];
+}
+
+/** After the last work has begun, before the first connection, and in the middle. */
+function longOutages(points: readonly ProcessPoint[], { kinds, period, isPeriodSet }: Limits): Schedule[] {
+  const session = points.reduce((longest, point) => Math.max(longest, point.session), 0);
+  const outage = longOutage([...new Set(points.map(({ process }) => process))], session);
+  const latest = isPeriodSet ? period - outage.lasts : Infinity;
+  const calls = points.filter(({ type, at }) => (type === "request" || type === "idle") && at < latest);
+  const requests = calls.filter(({ type }) => type === "request");
+  const start = points.some(({ type }) => type === "connected") ? { at: 0 } : undefined;
+  return [...new Set([calls.at(-1)?.when, start, requests[requests.length >> 1]?.when])]
+    .filter((when) => when !== undefined)
+    .map((when) => [
+      kinds.includes("partition") ? faultAt(when, outage) : crashAt(when, "servers", { down: outage.lasts }),
+    ]);
+}
+
+/** At the first and then the last write of each kind. Ephemeral nodes come first, because they end with the old session. */
+function restartsAtWrites(points: readonly ProcessPoint[]): Schedule[] {
+  const writes = points.filter(({ type }) => type === "written");
+  const lastOfKinds = (list: ProcessPoint[]): ProcessPoint[] => [
+    ...new Map(list.map((one) => [one.kind, one])).values(),
+  ];
+  const rankOf = ({ call }: ProcessPoint): number => (call!.isEphemeral ? 0 : call!.isMulti ? 1 : 2);
+  const rounds = [lastOfKinds(writes.toReversed()), lastOfKinds(writes)];
+  return [...new Set(rounds.flatMap((round) => round.sort((a, b) => rankOf(a) - rankOf(b))))].map((point) => [
+    ...point.scheduleOf("lost-reply"),
+    // A client gives up its session after four thirds of the timeout.
+    crashAt(point.when, "servers", { down: Math.ceil(point.session * 1.5) }),
+  ]);
+}
