@@ -1,6 +1,5 @@
 /** Classifies and describes the errors of the code under test. */
 import { inspect, types } from "node:util";
-import { isRunnerFailure } from "./failures.ts";
 
 /** What a simulated process throws when it calls `process.exit`. */
 export class ProcessExit extends Error {
@@ -112,4 +111,26 @@ export function isLoss(error: unknown): boolean {
   const reportsLoss = ({ name, code }: Error & { readonly code?: unknown }): boolean =>
     name === "LostError" || LOSS_CODES.test(`${name} ${String(code)}`);
   return chainOf(error).some(reportsLoss);
+}
+
+/** Of `vi.waitFor` and `vi.waitUntil`, the cause that `expect.poll` adds, and of node:test's `t.waitFor`. */
+const TIMEOUTS = /Timed out in wait(For|Until)!$|^Matcher did not succeed in time\.$|^waitFor\(\) timed out$/;
+/** `expect.poll` gives its own stack to the last error of its callback. */
+const POLL_FRAME = "__VITEST_POLL_CHAIN__";
+const marked = new WeakMap<object, "wait" | "matcher">();
+
+/** Makes {@link isRunnerFailure} true of what a wait or a matcher has thrown. A value that is no error becomes one. */
+export function markFailure(thrown: unknown, source: "wait" | "matcher" = "wait"): Error {
+  const error = isError(thrown) ? thrown : new Error(describeError(thrown), { cause: thrown });
+  marked.set(error, source);
+  return error;
+}
+
+/** Looks at this error alone, not at its causes. */
+function isRunnerFailure(error: Error): boolean {
+  return marked.has(error) || TIMEOUTS.test(error.message) || String(error.stack).includes(POLL_FRAME);
+}
+
+export function isTimeoutOfWait(error: Error): boolean {
+  return isRunnerFailure(error) && marked.get(error) !== "matcher";
 }

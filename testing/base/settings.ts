@@ -34,7 +34,7 @@ const REAL: Readonly<Record<string, RealKind | undefined>> = {
   apache: "apache",
 };
 
-export function readSettings(env: Readonly<Record<string, string | undefined>>): Settings {
+export function readSettings(env: NodeJS.ProcessEnv): Settings {
   return {
     seed: seedOf(valueOf(env, "VIVARIUM_SEED")),
     runs: wholeNumber(env, "VIVARIUM_RUNS", 1),
@@ -51,11 +51,11 @@ export function readSettings(env: Readonly<Record<string, string | undefined>>):
 }
 
 /** In cmd.exe, `set NAME="value" && …` makes the quotes and the blank part of the value. */
-function valueOf(env: Readonly<Record<string, string | undefined>>, name: string): string | undefined {
+function valueOf(env: NodeJS.ProcessEnv, name: string): string | undefined {
   return env[name]?.trim().replace(/^"(.*)"$/, "$1");
 }
 
-function isSet(env: Readonly<Record<string, string | undefined>>, name: string, value: string): boolean {
+function isSet(env: NodeJS.ProcessEnv, name: string, value: string): boolean {
   const text = valueOf(env, name) || "0";
   if (text === value || text === "0") return text === value;
   throw new RangeError(`${name} is ${text}: expected ${value}`);
@@ -80,11 +80,7 @@ function shardOf(text: string): Settings["shard"] {
   throw new RangeError(`VIVARIUM_SHARD is ${text}: expected something like 1/4`);
 }
 
-function wholeNumber(
-  env: Readonly<Record<string, string | undefined>>,
-  name: string,
-  least: number,
-): number | undefined {
+function wholeNumber(env: NodeJS.ProcessEnv, name: string, least: number): number | undefined {
   const text = valueOf(env, name);
   if (text === undefined || text === "") return undefined;
   const value = Number(text);

@@ -65,15 +65,12 @@ export class Condition {
   callForNever(): unknown {
     const before = countOfExpects();
     const value = valueOf(this.#holds);
-    const goal = (this.#goal ??= this.#goalOfNever(value === undefined && this.#returns.lacksReturn));
+    // A function that the condition calls may rightly return nothing, as a hook or a validator does, so that passes `strict`.
+    const id = value === undefined && this.#returns.lacksReturn ? "no-return" : "only-undefined";
+    const goal = (this.#goal ??= this.#world.runner.coverage.goal(id, { name: this.#property }));
     goal.reached ||= value !== undefined || this.#returns.meaning === "value" || this.#hasCountedSince(before);
     if (!goal.reached) goal.applies ??= () => this.#callees.lacksOutcome;
     return value;
-  }
-
-  /** A function that the condition calls may rightly return nothing, as a hook or a validator does, so that passes `strict`. */
-  #goalOfNever(lacksReturn: boolean): Goal {
-    return this.#world.runner.coverage.goal(lacksReturn ? "no-return" : "only-undefined", { name: this.#property });
   }
 
   /** Returns a promise if the condition does. */

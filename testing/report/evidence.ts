@@ -7,6 +7,7 @@ import type { KnownCauses } from "../../viewer/record/causes.ts";
 import type { Evidence } from "../state/tree-reads.ts";
 
 const REFUSED_MAX = 2;
+const TIMELINE_REFUSED_MAX = 4;
 
 /** `calls`: all requests, in order. `disconnected`: a process that failed because a request lost its connection. */
 export function causesIn(
@@ -75,3 +76,17 @@ function failedWrites({ reads }: Evidence, operations: Operations, calls: readon
 const touches = (call: Call | undefined, test: (path: string) => boolean): boolean =>
   call !== undefined && pathsOf(call).some(test);
 const isParent = (path: string, of: readonly string[]): boolean => path !== "/" && of.map(parentOf).includes(path);
+
+/** For the timeline, the last refusal of each process, operation and error: those on a path of interest come first. */
+export function refusedAmong(calls: readonly Call[], isOfInterest: (path: string) => boolean): Call[] {
+  // A missing node is an ordinary result of `exists`.
+  const refused = calls
+    .filter((call) => call.answered !== Infinity && errorOf(call) !== undefined && call.request.op !== "exists")
+    .reverse();
+  const kept = new Map<string, Call>();
+  for (const call of [...refused.filter((one) => pathsOf(one).some(isOfInterest)), ...refused]) {
+    const key = `${call.client} ${call.request.op} ${errorOf(call)}`;
+    if (!kept.has(key) && kept.size < TIMELINE_REFUSED_MAX) kept.set(key, call);
+  }
+  return [...kept.values()];
+}

@@ -43,12 +43,8 @@ export interface FailedTest {
 export async function replay(name: string, plan: RunPlan & SavedRun, body: Body): Promise<RunCoverage> {
   const recorder = new Recorder(true);
   const latencies = isOfOtherBuild(plan) ? await findLatencySeed(plan, body) : undefined;
-  const outcome = await runOnce(
-    { ...plan, latencies },
-    body,
-    recorder,
-    ...(await debugging({ ...plan, latencies }, body)),
-  );
+  const exact = { ...plan, latencies };
+  const outcome = await runOnce(exact, body, recorder, ...(await debugging(exact, body)));
   const { violation, coverage } = outcome;
   if (latencies !== undefined) coverage.warnings.raise("other-latencies", {});
   if (isPrecondition(violation?.error)) throw violation!.error;

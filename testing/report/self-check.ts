@@ -28,8 +28,6 @@ export function selfCheck(isFailure: boolean = false): RunObserver {
       const isOfRun = (process: ProcessActor): boolean => process.belongsTo(runtime);
       stops = [findRealWork(isOfRun, isFailure), findSharedPromises(isOfRun)];
     },
-    detach() {
-      for (const stop of stops) stop();
-    },
+    detach: () => stops.forEach((stop) => stop()),
   };
 }

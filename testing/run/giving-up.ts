@@ -5,8 +5,7 @@
 import type { Runner } from "../world/runner.ts";
 import { TEST } from "../process/simulated-process.ts";
 import { Circumstances } from "../findings/circumstances.ts";
-import { chainOf, isBug } from "../base/errors.ts";
-import { isTimeoutOfWait } from "../base/failures.ts";
+import { chainOf, isBug, isTimeoutOfWait } from "../base/errors.ts";
 import { unexplainedIn } from "../findings/explained.ts";
 
 /** True if the run's violation is such an error, and has become a warning. */

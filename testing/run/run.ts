@@ -12,7 +12,6 @@ import { TEST } from "../process/simulated-process.ts";
 import { scaled } from "../faults/faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
 import { matchKnown } from "../base/known.ts";
-import { Contacts } from "../state/unconnected.ts";
 import { reportDroppedAssertions, stopAtSavedAssertion } from "./dropped-assertions.ts";
 import { reportGivingUp } from "./giving-up.ts";
 import { reportUnfinished } from "./unfinished.ts";
@@ -134,7 +133,8 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
     runner.requireHosts();
     const services = runner.clients.filter((name) => runner.supervisorOf(name).isService);
     coverage.cutShort ??= runner.writtenFaults.describeUnfinished(timing.from, services);
-    reportUnfinished(runner, { lateChecks: runner.finalChecks.slice(checked), hasSearch: drawn });
+    for (const late of runner.finalChecks.slice(checked)) coverage.warnings.raise("late-check", late);
+    reportUnfinished(runner, drawn);
     reportDroppedAssertions(runner);
     runner.checks.report(checked > 0);
   }
@@ -145,7 +145,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   for (const { process, role, hasReturnedFalse } of runner.supervisors)
     if (hasReturnedFalse && !process.isAwaited)
       coverage.warnings.raise("returned-false", process, `${role} returned false`);
-  coverage.contacts = Contacts.of(runner);
+  coverage.contacts.note(runner);
   coverage.known = runner.violation && matchKnown(plan.known ?? [], runner.violation);
   if (coverage.known !== undefined && !coverage.hasFaults) coverage.warnings.raise("known-without-fault", coverage);
   const violation = coverage.known === undefined && !reportGivingUp(runner) ? runner.violation : undefined;

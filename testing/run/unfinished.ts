@@ -6,7 +6,7 @@ import type { Millis } from "../../core/actor.ts";
 import { SESSION_NONE } from "../../core/base/ids.ts";
 import { SimulatedBackend } from "../backend/simulated.ts";
 import type { RunWarnings } from "../warnings/collect.ts";
-import type { FinalCheck, Runner } from "../world/runner.ts";
+import type { Runner } from "../world/runner.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { kindOfText } from "../runtime/points.ts";
@@ -21,16 +21,9 @@ import { warning } from "../warnings/warning.ts";
 /** A service runs at least so long after the faults, so a shorter timer of its loop has fired before. */
 const SERVICE_TIMER_MIN: Millis = 1000;
 
-interface Ending {
-  /** The checks that were declared after the final checks had begun. */
-  readonly lateChecks: readonly FinalCheck[];
-  /** The search extends the period for the timers of services, and has its own warning about them. */
-  readonly hasSearch: boolean;
-}
-
-export function reportUnfinished(runner: Runner, { lateChecks, hasSearch }: Ending): void {
+/** `hasSearch`: the search extends the period for the timers of services, and has its own warning about them. */
+export function reportUnfinished(runner: Runner, hasSearch: boolean): void {
   const { warnings } = runner.coverage;
-  for (const { property } of lateChecks) warnings.raise("late-check", { property });
   for (const supervisor of runner.supervisors) {
     const { name, actor, options, isAwaited, isSettled } = supervisor.process;
     if (isSettled) warnings.refute(`${name} done`);

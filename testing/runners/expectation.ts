@@ -6,8 +6,7 @@ import type { ProcessActor } from "../runtime/process-actor.ts";
 import { isThenable } from "../base/violation.ts";
 import { attemptSync, isInAttempt } from "./attempts.ts";
 import { noteExpected, noteFailure } from "./failed-assertions.ts";
-import { markFailure } from "../base/failures.ts";
-import { isLoss } from "../base/errors.ts";
+import { isLoss, markFailure } from "../base/errors.ts";
 
 /** What differs between vitest and jest. */
 export interface Dialect {

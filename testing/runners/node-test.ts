@@ -3,7 +3,7 @@ import { executionAsyncResource } from "node:async_hooks";
 import { wrapIfPresent } from "../runtime/patch.ts";
 import { realProcess } from "../platform/platform.ts";
 import { attempt } from "./attempts.ts";
-import { markFailure } from "../base/failures.ts";
+import { markFailure } from "../base/errors.ts";
 
 interface TestContext {
   /** Aborted when the test ends. */

@@ -5,8 +5,8 @@ import { wrapIfPresent } from "../runtime/patch.ts";
 import { running } from "../runtime/process-actor.ts";
 import { attempt } from "./attempts.ts";
 import { noteCall } from "./expect-calls.ts";
-import { markFailure } from "../base/failures.ts";
 import { reportMissing, runningTests, vitestExports } from "../platform/vitest.ts";
+import { markFailure } from "../base/errors.ts";
 
 type Timers = Record<string, (...args: unknown[]) => unknown>;
 

@@ -123,15 +123,9 @@ export class Horizon {
     const needed = this.#periodFor(Math.max(...late.map(([, at]) => at)));
     return warning("late-work", { period: this.#period, point, time, more: late.length - 1 || undefined, needed });
   }
-  /** A warning about a timer that fires only after the faults, or never. */
-  get lateTimer(): Warning | undefined {
-    return this.#describeIfLate(this.#longest);
-  }
-  /** The same for a one-time timer with `unref`. */
-  get lateBackgroundTimer(): Warning | undefined {
-    return this.#describeIfLate(this.#longestBackground);
-  }
-  #describeIfLate(timer: PendingTimer | undefined): Warning | undefined {
+  /** A warning about a timer that fires only after the faults, or never. `isBackground`: a one-time timer with `unref`. */
+  lateTimer(isBackground: boolean): Warning | undefined {
+    const timer = isBackground ? this.#longestBackground : this.#longest;
     if (timer === undefined || timer.delay <= this.#period) return undefined;
     return warning("late-timer", { ...timer, period: this.#period, needed: this.#periodFor(timer.delay) });
   }

@@ -118,11 +118,11 @@ export class Search {
     const { isExhaustive, isGenerated } = this.#options;
     yield* isExhaustive ? this.#exhaustive() : this.#sample();
     if (!isGenerated) return;
-    const { lateWork, lateTimer, lateBackgroundTimer } = this.#horizon;
-    for (const late of [isExhaustive ? undefined : lateWork, lateBackgroundTimer, lateTimer]) this.warnings.add(late);
+    if (!isExhaustive) this.warnings.add(this.#horizon.lateWork);
+    this.warnings.add(this.#horizon.lateTimer(true));
     // A late timer may be that same timeout, and its advice is the same.
     const warning = this.#outages.warning(this.#isOutOfTime ? "raise runFor" : "use more runs");
-    if (lateTimer === undefined) this.warnings.add(warning);
+    this.warnings.add(this.#horizon.lateTimer(false) ?? warning);
   }
 
   *#sample(): Runs {

@@ -23,30 +23,7 @@ export interface Summary {
   readonly expiries: number;
   /** Restarts of processes under test. */
   readonly restarts: number;
-  /**
-   * Errors and non-zero exits that ended a process and got no warning, because a fault explains them.
-   *
-   * The kit judges an error by its code and its origin, not by its wording. In a run with a fault, it excuses the
-   * following, also inside a wrapper.
-   *
-   * - the code of a lost connection, an expired session or a network error; a `LostError`: excused wherever it is
-   *   thrown.
-   * - another code of ZooKeeper or of the system: excused only if it is `NONODE` for the process's own ephemeral node,
-   *   after a loss.
-   * - any other error or exit, after the loss of a connection or session: excused until the process gets another reply.
-   *   None counts while it closes or deletes its own ephemeral node.
-   * - any other error or exit, in a generated outage of ZooKeeper: excused until the process gets another reply.
-   * - any other error or exit, after a recipe has lost its lock: excused until the process creates or sets a node.
-   * - any other error or exit, at a time limit or a timer of at least 100 ms: excused if a reply is overdue, or if a
-   *   fault or the recovery from it reached into the second half of that time.
-   * - any other error or exit, on reading a clock that was set back: excused until the clock has caught up.
-   *
-   * A connection that was lost and soon restored excuses no error at a time limit, or after a timer of 2 s or more.
-   *
-   * The reason of an `AbortSignal` is judged at the moment of the abort. For an error that is not excused, the warning
-   * states what came before it, such as "40 ms after its session expired". A plain `Error` of your own checks can be
-   * excused too, so write a check as an assertion.
-   */
+  /** Errors and non-zero exits that ended a process, and that a fault explains. docs/warnings.md has the rules. */
   readonly excusedErrors: number;
   /** For each fault that the test itself armed, the number of runs in which it struck. */
   readonly armed: readonly { readonly fault: string; readonly runs: number }[];
@@ -119,7 +96,7 @@ export class Coverage {
     totals.hash = Number(BigInt.asUintN(53, BigInt(totals.hash) * 31n + BigInt(run.hash)));
     for (const kind of run.faults) totals.faultsByKind[kind] = (totals.faultsByKind[kind] ?? 0) + 1;
     this.#cutShort = run.cutShort ?? this.#cutShort;
-    if (run.contacts !== undefined) this.#contacts.add(run.contacts);
+    this.#contacts.add(run.contacts);
     if (run.known !== undefined) this.#known.set(run.known, this.#known.get(run.known)! + 1);
     this.#hasGeneratedFaults ||= run.hasGeneratedFaults;
     this.#hasCalls ||= run.hasCalls;

@@ -11,29 +11,12 @@ import { count, exactly, lasting, natural, oneOf, plain, read, text } from "../.
 import { scaled } from "../faults/faults.ts";
 import { findFakeTimers } from "../runtime/real-work.ts";
 import type { KnownFinding } from "../base/known.ts";
-import type { RunPlan } from "../state/plan.ts";
 import type { RealKind } from "../base/settings.ts";
 import { plannedFaultSchema } from "../faults/validate.ts";
+import type { RunOptions } from "../state/plan.ts";
 
 /** Options of `simulate`. Durations are in virtual milliseconds, except `runFor` and `shrinkFor`. */
-export interface SimulateOptions<Values = unknown> extends Omit<
-  RunPlan,
-  | "seed"
-  | "latencies"
-  | "listeners"
-  | "drawn"
-  | "jobsOnly"
-  | "keepsContainers"
-  | "earlierTcp"
-  | "prolongsOnce"
-  | "delaysFailover"
-  | "learnedPeriod"
-  | "search"
-  | "fatalError"
-  | "around"
-  | "serverFiles"
-  | "wallOrigin"
-> {
+export interface SimulateOptions<Values = unknown> extends RunOptions {
   /** Default: the test's name in vitest or jest. */
   readonly name?: string;
   /** The number of seeds. Default 100. `VIVARIUM_RUNS` overrides any value but 1. */

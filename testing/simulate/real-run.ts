@@ -29,12 +29,7 @@ export interface RealRuns extends RealOptions {
 /** With more event loop lag than this, servers with short ticks time each other out. */
 const LATENESS_MAX = 100;
 
-interface LogLine {
-  readonly at: number;
-  readonly process: string;
-  readonly text: string;
-  readonly source: LineSource;
-}
+type LogLine = readonly [at: number, process: string, text: string, source: LineSource];
 
 /** The seed decides the fault schedule. Timing is real, so outcomes vary. */
 export async function simulateForReal(
@@ -67,7 +62,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
   if (readSettings(process.env).breaks)
     runner.coverage.warnings.raise("no-break", { reason: "needs simulated servers, whose runs repeat exactly" });
   const logged: LogLine[] = [];
-  runner.onLog((process, text, source) => logged.push({ at: backend.now, process, text, source }));
+  runner.onLog((...line) => logged.push([backend.now, ...line]));
   const release = catchUncaught();
   try {
     await backend.start(plan.serverFiles);
@@ -108,7 +103,7 @@ function formatRealRun(
   const clock = { now: 0 };
   eventLog.attach(clock, history, { payloads: new Map(), holds: () => false });
   ensemble.events.ordered.deliver(ensemble.began, [eventLog], (instant) => (clock.now = instant));
-  for (const { at, process, text, source } of logged) {
+  for (const [at, process, text, source] of logged) {
     clock.now = at;
     eventLog.said(process, text, source);
   }

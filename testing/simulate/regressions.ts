@@ -33,10 +33,7 @@ export function toPath(name: string | URL): string {
 
 /** Throws an error that names a file that is missing or invalid. */
 export function readRegressions(files: readonly (string | URL)[]): Regression[] {
-  return files.map((name) => {
-    const file = toPath(name);
-    return { file, saved: readRun(file) };
-  });
+  return files.map(toPath).map((file) => ({ file, saved: readRun(file) }));
 }
 
 /** The test's plan with the seed and faults of a saved run, in the simulated world of its format. */
@@ -44,12 +41,8 @@ export function planOf(plan: Omit<RunPlan, "seed">, saved: SavedRun): RunPlan & 
   return { ...plan, ...saved, ...worldOf(saved) };
 }
 
-function worldOf({
-  version = 1,
-  learnedPeriod,
-  property,
-  failure,
-}: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
+function worldOf(saved: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
+  const { version = 1, learnedPeriod, property, failure } = saved;
   const isBefore4 = version < 4;
   return {
     learnedPeriod,

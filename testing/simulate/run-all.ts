@@ -6,18 +6,19 @@ import type { Coverage } from "./coverage.ts";
 import { faultsToSave } from "./regressions.ts";
 import { muted } from "../report/console-output.ts";
 import { explain } from "../report/explain.ts";
-import { decodeValues, encodeValues } from "../report/saved-run.ts";
+import { decodeValues, encodeValues, failureOf, saveRun } from "../report/saved-run.ts";
 import { runChecks, selfCheck } from "../report/self-check.ts";
-import { saveWarning } from "./saved-warning.ts";
 import { ShrinkLimit } from "../report/shrink-limit.ts";
 import { isSameFailure, shrinkFaults } from "../report/shrink.ts";
 import type { Outcome, RunObserver } from "../run/run.ts";
 import type { RunPlan } from "../state/plan.ts";
 import { runOnce } from "../run/run.ts";
 import { FileHistory } from "../runtime/file-history.ts";
-import type { Subject } from "../search/values.ts";
+import type { Found, Subject } from "../search/values.ts";
 import { bodyWith, runSeed, SHRINK_RUNS } from "../search/values.ts";
 import type { RunningTest } from "../base/settings.ts";
+import { replayCommand } from "../report/replay-command.ts";
+import { EXPLAINED } from "../findings/hidden-errors.ts";
 
 export interface Test<Values> {
   readonly name: string;
@@ -130,4 +131,33 @@ function describeCutShort(values: boolean, faults: boolean): string[] {
   const what = [...(values ? ["values"] : []), ...(faults ? ["faults"] : [])].join(" and ");
   const advice = "To go on, give it more real time with the option shrinkFor (milliseconds), or set that to Infinity.";
   return what === "" ? [] : [`Shrinking stopped at its limit, so the ${what} may not be the smallest. ${advice}`];
+}
+
+/** Returns the sentences that end the warning. The run is not repeated or shrunk, since the test may count its runs. */
+function saveWarning<Values>(
+  { name, origin, subject: { source, example }, keep }: Test<Values>,
+  { seed, learnedPeriod }: Pick<RunPlan, "seed" | "learnedPeriod">,
+  { values, outcome }: Found<Values>,
+  error: string,
+): string {
+  const encoded = values === undefined ? undefined : encodeValues(values);
+  // Generated values that cannot be saved are generated again, and are not shrunk.
+  const again = source && { shrinkRuns: 0, ...(example !== undefined && { example }) };
+  try {
+    const run = {
+      test: name,
+      property: EXPLAINED,
+      seed,
+      drawn: outcome.drawn,
+      ...(learnedPeriod !== undefined && { learnedPeriod }),
+      ...(encoded === undefined ? again : { values: encoded }),
+      faults: faultsToSave(outcome),
+      failure: failureOf({ what: error, at: outcome.lasted }, outcome.hash),
+    };
+    const file = saveRun(run, origin?.file, keep);
+    keep.push(file);
+    return `It occurred with seed ${seed}. ${replayCommand(file, origin, process)}`;
+  } catch (cause) {
+    return `It occurred with seed ${seed}. The run cannot be saved: ${(cause as Error).message}`;
+  }
 }

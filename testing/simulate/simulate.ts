@@ -63,10 +63,7 @@ export async function simulate<Values = undefined>(
     GENERATED.has(options?.faults as object) ||
     callers(30).some((site) => /node_modules.*fast-check[/\\]lib/.test(site));
   const judged = typeof body === "function" ? failingOn((result) => result === false, body) : body;
-  const summary = await runTest(options, judged, {
-    isExample,
-    caller: { name: "simulate", options: [] },
-  });
+  const summary = await runTest(options, judged, { isExample, caller: { name: "simulate", options: [] } });
   return (isExample ? undefined : summary) as Summary & void;
 }
 
@@ -171,12 +168,8 @@ async function runValidated<Values>(
     }
     for (const saved of savedRuns) {
       const fixed = saved === undefined ? { ...plan, seed: from } : planOf(plan, saved);
-      const seeds = seedsOfShard(
-        fixed.seed,
-        (saved === undefined ? limit : requested) ?? 1,
-        settings.shard,
-        isOutOfTime,
-      );
+      const count = (saved === undefined ? limit : requested) ?? 1;
+      const seeds = seedsOfShard(fixed.seed, count, settings.shard, isOutOfTime);
       const bodyFor = (seed: number): Promise<Body> => bodyOf({ ...plan, seed }, subject, saved);
       await simulateForReal(name, fixed, bodyFor, { ...real, seeds });
     }

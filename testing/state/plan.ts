@@ -5,7 +5,7 @@ import type { KnownFinding } from "../base/known.ts";
 import type { RunSearch } from "../faults/run-search.ts";
 import type { BackendOptions } from "../backend/simulated.ts";
 
-export interface RunPlan extends BackendOptions {
+export interface RunOptions extends Pick<BackendOptions, "servers" | "config" | "ensemble" | "names"> {
   /**
    * An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`.
    *
@@ -16,12 +16,8 @@ export interface RunPlan extends BackendOptions {
    * `config.containerCheckInterval` changes that interval.
    */
   readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
-  /** The schedule in `faults` was generated in an earlier run, and becomes active at the same moment as in that run. */
-  readonly drawn?: boolean;
   /** How long faults are injected before they heal. Default: as long as the code under test works, from 3000 on. */
   readonly faultPeriod?: Millis;
-  /** The period that the search has chosen in place of the default. */
-  readonly learnedPeriod?: Millis | undefined;
   /** @deprecated Use `faultPeriod`. */
   readonly troubleFor?: Millis;
   /** How long after the fault period all processes must have finished. Default 30000. */
@@ -39,6 +35,13 @@ export interface RunPlan extends BackendOptions {
   readonly known?: readonly KnownFinding[];
   /** Native addons that processes may call although they can open sockets, by package name. */
   readonly allowAddons?: readonly string[];
+}
+
+export interface RunPlan extends RunOptions, BackendOptions {
+  /** The schedule in `faults` was generated in an earlier run, and becomes active at the same moment as in that run. */
+  readonly drawn?: boolean;
+  /** The period that the search has chosen in place of the default. */
+  readonly learnedPeriod?: Millis | undefined;
   /** Daemons do not prolong the run. Used by `vivarium torture` and by saved runs of format 1. */
   readonly jobsOnly?: boolean;
   /** Keeps the servers' default, long interval for removing empty containers. For saved runs of formats 1 and 2. */

@@ -1,7 +1,7 @@
 /** Counts what one run exercised. A fault is "armed" while it waits for its trigger, and has "struck" once it is injected. */
 import { DefaultMap } from "../../sim/base/default-map.ts";
 import { formatFault } from "../../sim/faults/table.ts";
-import type { Contacts } from "./unconnected.ts";
+import { Contacts } from "./unconnected.ts";
 import type { RunPlan } from "./plan.ts";
 import { Timing } from "./timing.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
@@ -35,7 +35,7 @@ export class RunCoverage {
   readonly warnings: RunWarnings = new RunWarnings();
   /** The warning that a fault of the test did not last as written. */
   cutShort: Warning | undefined;
-  contacts: Contacts | undefined;
+  readonly contacts: Contacts = new Contacts();
   /** The entry of the option `known` that ended the run. */
   known: string | undefined;
   readonly timing: Timing = new Timing();

@@ -2,17 +2,11 @@
 import type { Fault } from "../../sim/faults/table.ts";
 import type { LogPoint } from "../../sim/faults/when.ts";
 
-interface Waiting {
-  readonly when: LogPoint;
-  readonly fault: Fault;
-  left: number;
-}
-
 export class LogPoints {
-  #waiting: readonly Waiting[] = [];
+  #waiting: { readonly when: LogPoint; readonly fault: Fault; left: number }[] = [];
 
   arm(when: LogPoint, fault: Fault): void {
-    this.#waiting = [...this.#waiting, { when, fault, left: when.nth }];
+    this.#waiting.push({ when, fault, left: when.nth });
   }
   disarm(): void {
     this.#waiting = [];
@@ -20,12 +14,7 @@ export class LogPoints {
 
   /** Returns the faults that this line triggers. */
   reached(process: string, text: string): readonly Fault[] {
-    const due: Fault[] = [];
-    for (const waiting of this.#waiting) {
-      const { when, fault } = waiting;
-      if (when.process === process && text.startsWith(when.logs) && --waiting.left === 0) due.push(fault);
-    }
-    if (due.length > 0) this.#waiting = this.#waiting.filter(({ left }) => left > 0);
-    return due;
+    const matching = this.#waiting.filter(({ when }) => when.process === process && text.startsWith(when.logs));
+    return matching.filter((one) => --one.left === 0).map(({ fault }) => fault);
   }
 }
