@@ -183,11 +183,6 @@ function requireKind(kind: string): void {
   throw new RangeError(`there is no fault "${kind}"; there are ${FAULT_KINDS.map((known) => known.kind).join(", ")}`);
 }
 
-/** A client gives up its session only after more than the timeout, and then has a minute to use up its retries. */
-export function longOutage(processes: readonly string[], session: Millis): Extract<Fault, { kind: "partition" }> {
-  return { kind: "partition", groups: [processes, ["servers"]], oneWay: false, lasts: 62_000 + 2 * session };
-}
-
 /** Of the generated faults, only the outages in which a process may give up name the role `servers`. */
 export function isEnsembleOutage(fault: Fault): boolean {
   return (fault.kind === "crash" || fault.kind === "partition") && targetsOf(fault).includes("servers");

@@ -7,6 +7,7 @@ import { TEST } from "../process/simulated-process.ts";
 import { Circumstances } from "../findings/circumstances.ts";
 import { chainOf, isBug, isTimeoutOfWait } from "../base/errors.ts";
 import { unexplainedIn } from "../findings/explained.ts";
+import { reportDroppedAssertions } from "./dropped-assertions.ts";
 
 /** True if the run's violation is such an error, and has become a warning. */
 export function reportGivingUp(runner: Runner): boolean {
@@ -25,5 +26,6 @@ export function reportGivingUp(runner: Runner): boolean {
   else if (timer !== undefined && name !== TEST && !isBug(error))
     coverage.warnings.raise("gave-up-at-timeout", { name, timer, error: what }, `${failed.role} timed out`);
   else return false;
+  reportDroppedAssertions(runner);
   return true;
 }

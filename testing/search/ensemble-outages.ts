@@ -3,9 +3,8 @@
  * counts them. A restart of all servers at a lost reply lets a new session meet the unfinished work of its predecessor,
  * which the servers keep for another timeout.
  */
-import { crashAt, faultAt } from "../../sim/faults/records.ts";
+import { crashAt, partitionAt } from "../../sim/faults/records.ts";
 import type { ProcessPoint } from "../faults/run-search.ts";
-import { longOutage } from "../faults/faults.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { TEST } from "../process/simulated-process.ts";
 import type { Millis } from "../../core/actor.ts";
@@ -32,15 +31,19 @@ export function planEnsembleOutages(passed: readonly ProcessPoint[], limits: Lim
 /** After the last work has begun, before the first connection, and in the middle. */
 function longOutages(points: readonly ProcessPoint[], { kinds, period, isPeriodSet }: Limits): Schedule[] {
   const session = points.reduce((longest, point) => Math.max(longest, point.session), 0);
-  const outage = longOutage([...new Set(points.map(({ process }) => process))], session);
-  const latest = isPeriodSet ? period - outage.lasts : Infinity;
+  const processes = [...new Set(points.map(({ process }) => process))];
+  // A client gives up its session only after more than the timeout, and then has a minute to use up its retries.
+  const lasts = 62_000 + 2 * session;
+  const latest = isPeriodSet ? period - lasts : Infinity;
   const calls = points.filter(({ type, at }) => (type === "request" || type === "idle") && at < latest);
   const requests = calls.filter(({ type }) => type === "request");
   const start = points.some(({ type }) => type === "connected") ? { at: 0 } : undefined;
   return [...new Set([calls.at(-1)?.when, start, requests[requests.length >> 1]?.when])]
     .filter((when) => when !== undefined)
     .map((when) => [
-      kinds.includes("partition") ? faultAt(when, outage) : crashAt(when, "servers", { down: outage.lasts }),
+      kinds.includes("partition")
+        ? partitionAt(when, processes, ["servers"], { lasts })
+        : crashAt(when, "servers", { down: lasts }),
     ]);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Plans outages that outlast the timeouts of the code under test (see timeouts.ts). Each repeats the run that showed a
  * timeout, and partitions its process from the moment it is set until just after it has fired. If the process then tries
- * again, the long outage follows at the same timer, to use up its retries.
+ * again, one longer outage follows, to use up its retries.
  */
 import type { Millis } from "../../core/actor.ts";
 import { isolate } from "../../sim/faults/records.ts";
@@ -13,11 +13,10 @@ import type { Timeout } from "../state/timing.ts";
 import { KEEP_ALIVE } from "../runtime/timers.ts";
 import { warning } from "../warnings/warning.ts";
 import type { Warning } from "../warnings/warning.ts";
-import { longOutage } from "../faults/faults.ts";
 
 interface Outage {
   readonly timeout: Timeout;
-  readonly isRetried?: boolean;
+  readonly lasts: Millis;
   readonly seed: number;
   /** The faults that lead to the timeout. */
   readonly faults: readonly ScheduledFault[];
@@ -36,7 +35,7 @@ interface Group {
 
 /** Covers a clock that drifts, and lets the code act on the timeout. */
 const lengthOf = ({ delay }: Timeout): Millis => Math.ceil(delay * 1.02) + 50;
-/** In place of the long outage between two processes, in timeouts: ten attempts, with as much time between them. */
+/** The longer outage, in timeouts: ten attempts, with as much time between them. */
 const RETRIES = 20;
 
 export class Outages {
@@ -67,7 +66,7 @@ export class Outages {
         if (timeout === undefined) continue;
         const { calls, queue } = this.#groupOf(timeout);
         calls.add(key);
-        queue.push({ timeout, seed, faults: timeout.isAfterFault ? faults : [] });
+        queue.push({ timeout, lasts: lengthOf(timeout), seed, faults: timeout.isAfterFault ? faults : [] });
       }
     }
   }
@@ -81,21 +80,17 @@ export class Outages {
   *run(plan: Pick<RunPlan, "learnedPeriod">): Generator<RunPlan, void, Outcome> {
     const group = this.#open.sort((a, b) => a.attempts - b.attempts || b.example.delay - a.example.delay)[0]!;
     // Timeouts that need no other fault come first.
-    const {
-      timeout,
-      isRetried = false,
-      seed,
-      faults,
-    } = group.queue.sort((a, b) => Number(a.timeout.isAfterFault) - Number(b.timeout.isAfterFault)).shift()!;
-    const { when, peers, at, delay, session } = timeout;
-    const lasts = isRetried ? Math.min(RETRIES * delay, this.#longest(0)) : lengthOf(timeout);
-    const fault = isRetried && session ? longOutage([when.process], session) : isolate(when.process, peers, lasts);
+    const { timeout, lasts, seed, faults } = group.queue
+      .sort((a, b) => Number(a.timeout.isAfterFault) - Number(b.timeout.isAfterFault))
+      .shift()!;
+    const { when, peers, at, delay } = timeout;
+    const fault = isolate(when.process, peers, lasts);
     group.attempts++;
     this.#budget -= lasts;
     const { coverage } = yield { ...plan, seed, faults: [...faults, { when, fault }], drawn: true };
     // The clocks of the world and of the process round separately.
     group.isOutlasted ||= coverage.hasStruck(fault) && coverage.timing.firstHealedAt >= at + delay - 1;
-    const { timeouts } = coverage.timing;
+    const { timeouts, from } = coverage.timing;
     const isRetry = (next: Timeout): boolean =>
       next.when.process === when.process &&
       next.at >= at + delay - 1 &&
@@ -103,7 +98,7 @@ export class Outages {
       next.delay >= delay;
     if (group.hasRetried === true || ![...timeouts.values()].some(isRetry)) return;
     group.hasRetried = true;
-    group.queue.unshift({ timeout, isRetried: true, seed, faults });
+    group.queue.unshift({ timeout, lasts: Math.min(RETRIES * delay, this.#longest(at - from)), seed, faults });
   }
 
   /** Names the longest timeout that neither an outage nor the usual faults have outlasted. `more`: how to get more runs. */

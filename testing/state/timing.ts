@@ -27,8 +27,6 @@ export interface Timeout {
   readonly call: string;
   /** The hosts that its process waits for. */
   readonly peers: readonly string[];
-  /** Its session timeout, if those hosts are the servers. */
-  readonly session: Millis | undefined;
 }
 
 export interface PendingTimer {
@@ -70,16 +68,20 @@ export class Timing {
   outageEnds(at: Millis): void {
     this.outageUntil = Math.max(this.outageUntil, at + RECOVERY);
   }
-  /** A backoff grows with the outage of the ensemble, so recovery includes the timers that were set since it began. */
-  allowForBackoff({ now, supervisors }: RunView): boolean {
+  /** Backoff grows with the outage of the ensemble, so recovery includes the timers that were set since it began. */
+  allowForBackoff({ now, supervisors, backend }: RunView): boolean {
     if (this.outage === undefined) return false;
-    const age = now - this.outage.at / MICROS_PER_MILLI;
-    for (const actor of supervisors.map(({ process }) => process.actor!).filter(({ alive }) => alive))
+    const age = Math.ceil(now - this.outage.at / MICROS_PER_MILLI);
+    for (const { process, sessions } of supervisors.filter((one) => one.process.actor!.alive)) {
+      const actor = process.actor!;
+      // A client without timeouts of its own waits for TCP, whose delays double.
+      const isStale = [...sessions.keys()].some((id) => actor.sessions.isConnected(id) && !backend.mayHaveSession(id));
+      if (isStale || actor.calls.hasWaited(RECOVERY)) this.outageEnds(now + age);
       for (const { at, delay, every } of actor.timers) {
         const left = Math.ceil(at - actor.now);
-        if (every === undefined && delay - left <= age && delay <= BACKOFF_FACTOR_MAX * age)
-          this.outageEnds(now + left);
+        if (!every && delay - left <= age && delay <= BACKOFF_FACTOR_MAX * age) this.outageEnds(now + left);
       }
+    }
     return this.outageUntil > now;
   }
   /** The body waits for a condition with a time limit of its own choice. */

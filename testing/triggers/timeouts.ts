@@ -12,9 +12,8 @@ import { kindOfText } from "../runtime/points.ts";
 import type { Timeout } from "../state/timing.ts";
 import type { RunView } from "../state/run-view.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
-import { DEFAULT_SESSION } from "../faults/faults.ts";
 
-type NewTimer = Omit<Timeout, "call" | "peers" | "session">;
+type NewTimer = Omit<Timeout, "call" | "peers">;
 
 const MODULE_TIMER = "module timer";
 const TIMER = /^(module )?timer of \d+ ms$/;
@@ -75,9 +74,8 @@ export class Timeouts {
   #found(timer: NewTimer, call: string, peer: string | undefined): void {
     const { servers, coverage } = this.#runner;
     const peers = peer === undefined || servers.includes(peer) ? servers : [peer];
-    const session = peers === servers ? this.#runner.scaled(DEFAULT_SESSION) : undefined;
     if (peer !== timer.when.process && !coverage.timing.timeouts.has(timer.when))
-      coverage.timing.timeouts.set(timer.when, { ...timer, call, peers, session });
+      coverage.timing.timeouts.set(timer.when, { ...timer, call, peers });
   }
   #countOf({ process, passes }: Omit<CallPoint, "nth">): number {
     return this.#counts.get(`${process} ${passes}`) ?? 0;

@@ -1,6 +1,7 @@
 /** The default runs include a long outage, and a restart of all servers at a lost reply. Correct code may give up in them. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import nodeClient from "node-zookeeper-client";
 import { expect, test, vi } from "vitest";
 import { always, eventually, simulate } from "../../../testing/index.ts";
 import { sized } from "../../support/size.ts";
@@ -132,4 +133,26 @@ test("an error after the servers have answered again fails the test", async () =
     throw new Error("a foreign node");
   };
   expect(await messageOf(simulate(OPTIONS, candidate(throws)))).toMatch(/^ann fails: Error: a foreign node/);
+});
+
+test("the time limits wait for a client that depends on TCP's retransmission", async () => {
+  const fault = { kind: "partition", groups: [["ann"], ["servers"]], lasts: 66_000 };
+  await simulate({ ...OPTIONS, runs: 1, faults: [] }, (world) => {
+    const main = () =>
+      new Promise((resolve) => {
+        const client = nodeClient.createClient(world.connectString, { sessionTimeout: 2000 });
+        client.once("expired", resolve).connect();
+      });
+    world.schedule({ when: { at: 500 }, fault }, true);
+    world.process("ann", main);
+  });
+});
+
+test("an error in the outage for a recognized timeout is not excused", async () => {
+  const main = async ({ connect }) => {
+    for (let left = 5; left > 0; left--) if (await connect({ connectTimeout: 1000 }).catch(() => false)) return;
+    throw new Error("still busy");
+  };
+  const run = simulate({ ...OPTIONS, runs: 30, faults: ["partition"] }, (world) => void world.process("ann", main));
+  expect(await messageOf(run)).toContain("ann fails: Error: still busy");
 });
