@@ -80,14 +80,15 @@ const NETWORK_ERRORS = ["fetch failed", "terminated"];
 
 /** A failed assertion or a programming error, which a restart would only hide. */
 export function isBug(error: unknown): boolean {
-  return (
-    isAssertion(error) ||
-    chainOf(error).some(
-      ({ name, message, code }) =>
-        (BUG_NAMES.includes(name) && !NETWORK_ERRORS.includes(message)) ||
-        BUG_CODES.test(String(code)) ||
-        [SHARED_CLIENT, OTHER_CLOCK].includes(message),
-    )
+  return isAssertion(error) || isProgrammingError(error);
+}
+
+export function isProgrammingError(error: unknown): boolean {
+  return chainOf(error).some(
+    ({ name, message, code }) =>
+      (BUG_NAMES.includes(name) && !NETWORK_ERRORS.includes(message)) ||
+      BUG_CODES.test(String(code)) ||
+      [SHARED_CLIENT, OTHER_CLOCK].includes(message),
   );
 }
 

@@ -4,7 +4,7 @@ import { running } from "../runtime/process-actor.ts";
 import { Attempt, attemptSync, isInAttempt } from "./attempts.ts";
 import type { Dialect } from "./expectation.ts";
 import { Expectation, isTracked } from "./expectation.ts";
-import { noteFailure } from "./failed-assertions.ts";
+import { noteFailure, noteRejects } from "./failed-assertions.ts";
 import { jestMatchers, jestState } from "../platform/jest.ts";
 import { isVitest, reportMissing, runningTests, vitestExports } from "../platform/vitest.ts";
 import { isLoss } from "../base/errors.ts";
@@ -107,7 +107,10 @@ function observeJestMatchers(): void {
   for (const name of Object.keys(matchers).filter((one) => !one.endsWith("Snapshot"))) {
     wrap<MatcherContext>(matchers, name, (_process, real, args, context) => {
       const result = attemptSync(() => real(...args)) as { readonly pass?: boolean; message?(): string } | undefined;
-      if (result?.pass === false && !context.isNot && context.promise === "rejects" && isLoss(args[0])) throw args[0];
+      if (context.promise === "rejects" && !context.isNot && (result?.pass !== false || isLoss(args[0]))) {
+        noteRejects(context.error, result?.pass === false ? args[0] : undefined);
+        if (result?.pass === false) throw args[0];
+      }
       if (result?.pass === (context.isNot === true) && !isInAttempt())
         noteFailure(context.error ?? new Error(result.message?.()));
       return result;

@@ -5,8 +5,8 @@ import { Origin, placeIn } from "../runtime/origin.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { isThenable } from "../base/violation.ts";
 import { attemptSync, isInAttempt } from "./attempts.ts";
-import { noteExpected, noteFailure } from "./failed-assertions.ts";
-import { isLoss, markFailure } from "../base/errors.ts";
+import { noteExpected, noteFailure, noteRejects } from "./failed-assertions.ts";
+import { isLoss, isProgrammingError, markFailure } from "../base/errors.ts";
 
 /** What differs between vitest and jest. */
 export interface Dialect {
@@ -157,8 +157,9 @@ export class Expectation {
     if (!isThenable(result) || (this.promise === undefined && !this.#isSoft)) return result;
     this.isPending = true;
     this.#keepUntilRunEnds();
+    const passed = (value: unknown): unknown => (this.promise === "rejects" && noteRejects(this.origin), value);
     return Promise.resolve(result)
-      .catch((error: unknown) => this.#fail(error))
+      .then(passed, (error: unknown) => this.#fail(error))
       .finally(() => this.#open.delete(this));
   }
 
@@ -193,7 +194,10 @@ export class Expectation {
   /** A soft assertion does not throw, so it fails the run directly. A condition or a wait handles its own errors. */
   #fail(error: unknown): void {
     // As in `expect(await call)`, no assertion has been made.
-    if (this.#loss !== undefined) throw (noteExpected(error), this.#loss);
+    if (this.#loss !== undefined && !isProgrammingError(error)) {
+      if (this.promise === "rejects") noteRejects(this.origin, this.#loss);
+      throw (noteExpected(error), this.#loss);
+    }
     if (this.#isSoft && this.origin !== undefined && !isInAttempt())
       return this.process.threw(markFailure(error, "matcher"));
     noteFailure(error);

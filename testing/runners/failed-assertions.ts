@@ -1,7 +1,9 @@
 /** Records each assertion that fails in a simulated process, before the code under test can catch its error. */
-import { chainOf, isError } from "../base/errors.ts";
+import { chainOf, describeError, isError } from "../base/errors.ts";
 import { running } from "../runtime/process-actor.ts";
 import { isInAttempt } from "./attempts.ts";
+import { placeIn } from "../runtime/origin.ts";
+import { mapStack } from "../runtime/modules/compile.ts";
 
 const PER_RUN_MAX = 10_000;
 const byRun = new WeakMap<object, Map<Error, string>>();
@@ -24,4 +26,11 @@ export function noteExpected(error: unknown): void {
   const process = running();
   if (process === undefined || !isError(error)) return;
   for (const one of chainOf(error)) failedAssertions(process.runId).delete(one);
+}
+
+/** A `rejects` has passed, or has met a `loss` that it does not expect. One that never passes may be wrong about that loss. */
+export function noteRejects({ stack = "" }: { readonly stack?: string } = {}, loss?: unknown): void {
+  const place = placeIn(mapStack(stack))?.replace(/:\d+$/, "");
+  if (loss === undefined) running()?.warnings.refute(`rejects ${place}`);
+  else running()?.warnings.raise("rejects-never-passed", { place, error: describeError(loss) }, `rejects ${place}`);
 }

@@ -5,8 +5,9 @@ import { put, wrap } from "../runtime/patch.ts";
 import { callers, isUserSite } from "../platform/platform.ts";
 import { running } from "../runtime/process-actor.ts";
 import { attempt, attemptSync } from "./attempts.ts";
-import { noteExpected, noteFailure } from "./failed-assertions.ts";
-import { isLoss } from "../base/errors.ts";
+import { noteExpected, noteFailure, noteRejects } from "./failed-assertions.ts";
+import { isLoss, isProgrammingError } from "../base/errors.ts";
+import { Origin } from "../runtime/origin.ts";
 
 const ASSERT_FRAME = /^node:(internal\/)?(assert|test_runner)|[/\\](node-assert|runtime[/\\]patch)\.[jt]s:/;
 const REAL = { rejects: assert.rejects, doesNotReject: assert.doesNotReject };
@@ -30,6 +31,7 @@ export function observeNodeAssert(): void {
 
 /** If the call has lost its connection and the assertion does not expect that, rejects with the loss, as `await` does. */
 async function assertRejection(name: keyof typeof REAL, subject: unknown, ...rest: unknown[]): Promise<void> {
+  const origin = running() && name === "rejects" ? new Origin() : undefined;
   let reason: unknown;
   const follow = (call: unknown): unknown => {
     if (types.isPromise(call)) call.catch((error: unknown) => noteExpected((reason = error)));
@@ -38,9 +40,13 @@ async function assertRejection(name: keyof typeof REAL, subject: unknown, ...res
   const observed = running() && (isCallback(subject) ? () => follow(attempt(subject)) : follow(subject));
   try {
     await Reflect.apply(REAL[name], assert, [observed ?? subject, ...rest]);
+    if (origin !== undefined) noteRejects(origin);
   } catch (error) {
     const isRuledOut = name === "doesNotReject" && typeof (rest[0] ?? "") !== "string";
-    if (isLoss(reason) && !isRuledOut) throw (noteExpected(error), reason);
+    if (isLoss(reason) && !isRuledOut && !isProgrammingError(error)) {
+      if (origin !== undefined) noteRejects(origin, reason);
+      throw (noteExpected(error), reason);
+    }
     if (!(error instanceof assert.AssertionError)) throw error;
     // Node chooses this word by comparing its own function with that of `assert`, which is now this one.
     for (const key of error.operator === name ? (["message", "stack"] as const) : [])

@@ -21,7 +21,7 @@ export class RunWarnings {
   has(key: string): boolean {
     return [...this.raised.values()].some((one) => one.key === key);
   }
-  /** No suspicion with this key is reported, whichever run raises it. */
+  /** No warning with this key is reported, whichever run raises it. */
   refute(key: string): void {
     this.refuted.add(key);
   }

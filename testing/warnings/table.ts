@@ -83,6 +83,8 @@ export const WARNINGS = {
       "Give the processes work that this property checks."],
     "never-asserted": ['"<name>" checked nothing: its condition returned undefined, and did not call expect in any run.',
       "Return true or false. After other assertions, such as those of node:assert, return true."],
+    "rejects-never-passed": ["The assertion of a rejection at <place> passed in no run. It got <error>, which counts as a lost connection.",
+      "If the call should fail in that way, correct the assertion. Otherwise let the process repeat it."],
     "no-return": ['The condition of "<name>" has no return.',
       "Return true or false."],
   },

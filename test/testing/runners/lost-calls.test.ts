@@ -10,7 +10,7 @@ const run = (check) =>
     world.loseReply("ann");
     const main = async ({ connect, run }) => {
       const zk = await connect();
-      await check((path = "/missing") => zk.setData(run === 1 ? "/" : path, "x"));
+      await check((path = "/missing") => zk.setData(run === 1 ? "/" : path, "x"), run);
       await zk.close();
     };
     world.process("ann", main, { restartAfter: 100 });
@@ -45,4 +45,14 @@ test.each([
   ["doesNotReject", (call) => doesNotReject(call("/"), /CONNECTIONLOSS/), "Got unwanted rejection"],
 ])("%s: an assertion that rules out the loss fails", async (_, check, text) => {
   expect(await messageOf(run(check))).toContain(text);
+});
+
+test.each(REFUSALS)("%s: an assertion that only ever meets a loss gets a warning", async (_, of) => {
+  const once = (call, start) => start === 1 && of("SESSIONEXPIRED")(call);
+  expect(await messageOf(run(once))).toMatch(/lost-calls.test.ts:\d+ passed in no run.*CONNECTIONLOSS/);
+});
+
+test("a loss does not hide a programming error in a validator", async () => {
+  const check = (call, start) => start === 1 && rejects(call, ({ missing }) => missing.code);
+  expect(await messageOf(run(check))).toMatch(/^ann fails: TypeError/);
 });

@@ -149,9 +149,10 @@ const FINDINGS = `
     world.loseReply("ann");
     await expect(zk.create("/a")).resolves.toBe("/a");
   }));
-  test.each([[expect], [imported]])("refusal", (one) => run("refusal", async (world, zk) => {
+  test.each([[expect], [imported]])("refusal", (one) => simulate({ runs: 1, servers: 1, faults: [] }, (world) => {
     world.loseReply("ann");
-    await one(zk.create("/a")).rejects.toMatchObject({ code: "NOAUTH" });
+    const main = async ({ connect }) => void await one((await connect()).create("/a")).rejects.toMatchObject({ code: "NODEEXISTS" });
+    world.process("ann", main, { restartAfter: 1 });
   }));`;
 
 function expectFindings(output: string) {
