@@ -24,7 +24,7 @@ export function reportGivingUp(runner: Runner): boolean {
   if (coverage.timing.outage !== undefined && at <= coverage.timing.outageUntil && isExplained)
     coverage.warnings.raise("gave-up", { name, error: what }, `${failed.role} gave up`);
   else if (timer !== undefined && name !== TEST && !isBug(error))
-    coverage.warnings.raise("gave-up-at-timeout", { name, timer, error: what }, `${failed.role} timed out`);
+    coverage.warnings.raise("gave-up-at-timeout", { name, timer, error: what }, `${failed.role} gave up`);
   else return false;
   reportDroppedAssertions(runner);
   return true;

@@ -49,14 +49,14 @@ test.each([
     },
   ],
 ])("a generator that %s passes", async (_, timeAfter) => {
-  const { warnings, faultsByKind } = await simulate({ runs: 17, strict: true }, generator(timeAfter));
+  const { warnings, faultsByKind } = await simulate({ runs: 20, strict: true }, generator(timeAfter));
   expect(warnings).toEqual([]);
   expect(faultsByKind["stepWall"]).toBeGreaterThan(0);
 });
 
 test("no step strikes if faults leaves out its kind", async () => {
   const { faultsByKind } = await simulate(
-    { runs: 17, faults: ["cut"] },
+    { runs: 20, faults: ["cut"] },
     generator(() => Date.now()),
   );
   expect(Object.keys(faultsByKind)).toEqual(["cut"]);
@@ -70,7 +70,7 @@ test("the readings of a recipe cause no step", async () => {
       await zk.close();
     };
     const { faults } = await simulate(
-      { runs: 17, faults: ["stepWall"] },
+      { runs: 20, faults: ["stepWall"] },
       (world) => void world.process("ann", main, { restartAfter: 1 }),
     );
     return faults;

@@ -166,8 +166,8 @@ test("an exhaustive search tries every fault at every injection point, file call
     "the total is lost",
   );
   const { runs, faultPoints } = await simulate({ exhaustive: true, strict: true }, (world) => saver(world, true));
-  // One run has no faults, and as many runs again strike the retries of lost requests.
-  expect(faultPoints).toEqual({ seen: (runs - 1) / 2, tried: (runs - 1) / 2, untried: [] });
+  // One run has no faults, two have a long outage, and as many runs again strike the retries of lost requests.
+  expect(faultPoints).toEqual({ seen: (runs - 3) / 2, tried: (runs - 3) / 2, untried: [] });
 });
 
 test("an exhaustive search also injects crashes in the middle of writeFile()", async () => {

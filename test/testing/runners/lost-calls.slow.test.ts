@@ -49,7 +49,7 @@ test.each([
 
 test.each(REFUSALS)("%s: an assertion that only ever meets a loss gets a warning", async (_, of) => {
   const once = (call, start) => start === 1 && of("SESSIONEXPIRED")(call);
-  expect(await messageOf(run(once))).toMatch(/lost-calls.test.ts:\d+ passed in no run.*CONNECTIONLOSS/);
+  expect(await messageOf(run(once))).toMatch(/lost-calls.slow.test.ts:\d+ passed in no run.*CONNECTIONLOSS/);
 });
 
 test("a loss does not hide a programming error in a validator", async () => {
