@@ -42,7 +42,8 @@ export class Outages {
 
   /** A client gave up after its `connectTimeout`, and another will be opened. */
   gaveUp(error: ZooKeeperError): void {
-    if (this.#subscribers === 0) warnOnce(`The recipes have no session, and keep trying: ${error.message}`);
+    if (this.#subscribers === 0)
+      warnOnce(`The recipes have no session, and keep trying: ${error.message}`, undefined, { isOutage: true });
     else if (!this.#isReported) this.report(error);
     this.#isReported = false;
   }

@@ -11,11 +11,11 @@ export const WARNING_NAME = "VivariumWarning";
 const WARNINGS_MAX = 200;
 const warned: Set<string> = new Set();
 
-/** Emits one warning per `key` and process. */
-export function warnOnce(message: string, key: string = message): void {
+/** Emits one warning per `key` and process. `marks` are for the testing kit, and Node ignores them. */
+export function warnOnce(message: string, key: string = message, marks?: object): void {
   if (warned.has(key) || warned.size >= WARNINGS_MAX) return;
   warned.add(key);
-  if (typeof process !== "undefined") process.emitWarning?.(message, { type: WARNING_NAME });
+  if (typeof process !== "undefined") process.emitWarning?.(message, { type: WARNING_NAME, ...marks });
 }
 
 /** The names of the options `T`. The compiler checks that none is missing. */

@@ -141,13 +141,14 @@ export function variablesOf(
 
 /**
  * The library warns once per real process. As output of a simulated process, that would make the first run differ from
- * its replay. A process with fresh modules warns at each start, so repeats are dropped here.
+ * its replay. A process with fresh modules warns at each start, so repeats are dropped here. So is the warning of an
+ * outage, which most tests have.
  */
 function installWarnings(): void {
   const warned = new Set<unknown>();
   wrap(process, "emitWarning", (_, real, [message, ...rest]) => {
     if (Object(rest[0]).type !== WARNING_NAME) return real(message, ...rest);
-    if (warned.has(message)) return undefined;
+    if (warned.has(message) || Object(rest[0]).isOutage === true) return undefined;
     warned.add(message);
     return outOfSimulation(() => real(message, ...rest));
   });
