@@ -13,6 +13,7 @@ usage: compare.sh -A CMD [-B CMD]... [options]
   -a, -b NAME  their names in the tables, in the same order
   -w LIST      workloads, e.g. W2 or W1,W3 or all or standard (standard = W1..W8)
   -n N         servers per side: 1, 3 or 5 (1)
+  -t           TLS with certificates, for clients and between the servers
   -k K         repetitions per side (3)
   -s S         measured seconds per run (5)
   -u S         warm-up seconds at the head of every run (1)
@@ -30,13 +31,13 @@ U
 die() { echo "compare: $*" >&2; exit 1; }
 
 commands=("") names=(A)
-list=standard n=1 k=3 secs=5 warm=1 pre=120 fresh=no port=22810 work= tsv= md= extra=
-while getopts A:B:a:b:w:n:k:s:u:W:fp:d:o:m:x: o; do
+list=standard n=1 k=3 secs=5 warm=1 pre=120 fresh=no port=22810 work= tsv= md= extra= tls=
+while getopts A:B:a:b:w:n:k:s:u:W:ftp:d:o:m:x: o; do
   case $o in
     A) commands[0]=$OPTARG ;; B) commands+=("$OPTARG") ;; a) names[0]=$OPTARG ;; b) names+=("$OPTARG") ;;
     w) list=$OPTARG ;; n) n=$OPTARG ;; k) k=$OPTARG ;; s) secs=$OPTARG ;; u) warm=$OPTARG ;;
     W) pre=$OPTARG ;; f) fresh=yes ;; p) port=$OPTARG ;; d) work=$OPTARG ;; o) tsv=$OPTARG ;;
-    m) md=$OPTARG ;; x) extra=$OPTARG ;; *) usage ;;
+    t) tls=yes ;; m) md=$OPTARG ;; x) extra=$OPTARG ;; *) usage ;;
   esac
 done
 [ -n "${commands[0]}" ] || usage
@@ -57,8 +58,8 @@ list=${list//,/ }
 [ -n "${list// /}" ] || die "-w names no workload"
 for w in $list; do workload "$w" || die "unknown workload $w"; done
 for file in "$tsv" "$md"; do [ -z "$file" ] || true 2> /dev/null >> "$file" || die "$file cannot be written"; done
-zkload=$here/zkload
-make -s -C "$here" zkload >&2 || die "cannot build zkload"
+zkload=$here/zkload${tls:+-tls}
+make -s -C "$here" "${zkload##*/}" >&2 || die "cannot build zkload${tls:+; -t needs the headers of OpenSSL (libssl-dev)}"
 sides=${letters[*]:0:${#commands[@]}}
 last=${sides: -1} others=${sides%?}
 declare -A command_of=() name_of=() port_of=()
@@ -95,6 +96,8 @@ finish() {
 }
 trap finish EXIT
 trap 'exit 130' INT TERM
+export BENCH_TLS=${tls:+$scratch/tls}
+[ -z "$tls" ] || "$here/certificates.sh" "$BENCH_TLS" || die "cannot make certificates; -t needs the command openssl, version 3"
 
 rss_of() {   # KiB, summed over the side's pids
   local p t=0 v
@@ -122,7 +125,7 @@ load() {   # workload side rep seconds warm; rep 0 is not recorded
   ticks=$(ticks_of "$s")
   # shellcheck disable=SC2086
   timeout $((${4%.*} + ${5%.*} + 400)) "$zkload" --hosts "${hosts[$s]}" --pids "${pids[$s]}" --kv \
-    $W_ARGS $extra $times > "$scratch/kv" 2> "$scratch/err"
+    ${tls:+--tls "$BENCH_TLS"} $W_ARGS $extra $times > "$scratch/kv" 2> "$scratch/err"
   rc=$?
   # A cold server may answer nothing in one window.
   if [ "$rep" = 0 ] && [ $rc = 4 ] && [ "$(figure primary_count)" = 0 ]; then return 0; fi
@@ -138,7 +141,8 @@ load() {   # workload side rep seconds warm; rep 0 is not recorded
   while IFS='=' read -r key val; do put "$w" "$s" "$rep" "$key" "$val"; done < "$scratch/kv"
 }
 warm_up() {   # workload side
-  local w=$1 s=$2 spent=0 window why="there was none"
+  local w=$1 s=$2 spent=0 window why="there was none" pre=$pre
+  holds "$pre <= ${W_WARM_MAX:-$pre}" || pre=$W_WARM_MAX
   : > "$scratch/windows"
   while [ -n "$why" ] && holds "$pre - $spent >= 0.01"; do
     window=$(awk "BEGIN { print ($pre - $spent < 1 ? $pre - $spent : 1) }")
@@ -229,7 +233,7 @@ for w in $list; do
       fi
     done
   done
-  echo "$w  $W_DESC; $n server(s), $k run(s) per side; median (least - most), and the median of the rounds' ratios"
+  echo "$w  $W_DESC; $n server(s)${tls:+ with TLS}, $k run(s) per side; median (least - most), and the median of the rounds' ratios"
   printf '%30s' ""
   for s in $sides; do printf ' %29s' "$s: ${name_of[$s]}"; done
   for s in $others; do printf '%9s' "$last/$s"; done

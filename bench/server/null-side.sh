@@ -6,7 +6,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 name=null
 . "$here/side.sh"
 
-prepare() { make -s -C "$here" nullserver; }
+prepare() { [ -z "${BENCH_TLS:-}" ] || die "it has no TLS"; make -s -C "$here" nullserver; }
 configure() { :; }
 launch() {
   local replica=(--log "$dir/$1/log" --id "$1" --servers "$servers" --leader-port "$(quorum_port "$servers")")

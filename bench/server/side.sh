@@ -16,6 +16,7 @@ die() { echo "$name side: $*" >&2; exit 1; }
 members() { seq "$servers"; }
 client_port() { echo $((base + $1 - 1)); }
 quorum_port() { echo $((base + 10 + $1)); }
+secure_port() { echo $((base + 30 + $1)); }
 election_port() { echo $((base + 20 + $1)); }
 port_open() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 start_time() { awk '{ sub(/^.*\) /, ""); if ($1 != "Z" || $18 > 1) print $20 }' "/proc/$1/stat" 2>/dev/null; }
@@ -37,6 +38,18 @@ spawn() {
   echo "$! $(start_time $!)" > "$dir/$1/pid"
 }
 
+# Both sides get the same protocol and cipher. The plain port stays open for mode_of.
+tls_settings() {
+  local prefix
+  printf '%s\n' "secureClientPort=$(secure_port "$1")" secureClientPortAddress=127.0.0.1 \
+    serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory
+  [ "$servers" = 1 ] || echo sslQuorum=true
+  for prefix in ssl ssl.quorum; do
+    printf "$prefix.%s\n" "keyStore.location=$BENCH_TLS/server.pem" "trustStore.location=$BENCH_TLS/ca.pem" \
+      clientAuth=need enabledProtocols=TLSv1.3 ciphersuites=TLS_AES_256_GCM_SHA384
+  done
+}
+
 write_zoo_cfg() {
   local home=$dir/$1 j
   mkdir "$home/data" "$home/log" || exit 1
@@ -47,6 +60,7 @@ write_zoo_cfg() {
       printf '%s\n' initLimit=10 syncLimit=5
       for j in $(members); do echo "server.$j=127.0.0.1:$(quorum_port "$j"):$(election_port "$j")"; done
     fi
+    [ -z "${BENCH_TLS:-}" ] || tls_settings "$1"
     tr ';' '\n' <<< "${BENCH_ZOOCFG:-}"
   } > "$home/zoo.cfg"
   echo "$1" > "$home/data/myid"
@@ -94,7 +108,7 @@ verb_start() {
     rm -rf "$dir"
   fi
   for i in $(members); do
-    for port in $(client_port "$i") $(quorum_port "$i") $(election_port "$i"); do ! port_open "$port" || die "port $port is in use"; done
+    for port in $(client_port "$i") $(quorum_port "$i") $(election_port "$i") ${BENCH_TLS:+$(secure_port "$i")}; do ! port_open "$port" || die "port $port is in use"; done
   done
   mkdir -p "$dir" || exit 1
   echo "$servers $base" > "$dir/.zkbench"
@@ -123,7 +137,12 @@ verb_status() {
   return $status
 }
 
-verb_connect_string() { need_started; for i in $(members); do echo "127.0.0.1:$(client_port "$i")"; done | paste -sd,; }
+verb_connect_string() {
+  local port=client_port
+  need_started
+  ! grep -qs ^secureClientPort= "$dir/1/zoo.cfg" || port=secure_port
+  for i in $(members); do echo "127.0.0.1:$($port "$i")"; done | paste -sd,
+}
 verb_pids() { need_started; for i in $(members); do live_pid "$i"; done | paste -sd' '; }
 verb_stop_member() { need_member; stop_member "$member"; }
 verb_start_member() { need_member; launch "$member"; wait_serving "$member"; }

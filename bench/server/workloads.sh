@@ -1,9 +1,9 @@
 # The standard workloads (sourced by compare.sh; docs/internals/benchmarks.md describes them).
 # workload NAME sets W_DESC, W_ARGS (zkload options), W_KIND (load|memory),
-# W_UNIT and W_HEAP (heap for servers that take one, in MB; empty: default).
+# W_UNIT, W_WARM_MAX (seconds; empty: as -W says) and W_HEAP (heap for servers that take one, in MB; empty: default).
 
 STANDARD_WORKLOADS="W1 W2 W3 W4 W5 W6 W7 W8"
-EXTRA_WORKLOADS="X1 X2 X3 X4 X5"
+EXTRA_WORKLOADS="X1 X2 X3 X4 X5 X6 X7 X8"
 
 # Apache ZooKeeper 3.6 to 3.8.0 can leave a request in a server of an ensemble
 # until the next request to that server arrives (ZOOKEEPER-4537). A read every
@@ -11,7 +11,7 @@ EXTRA_WORKLOADS="X1 X2 X3 X4 X5"
 POKE="--poke 20"
 
 workload() {
-  W_KIND=load W_UNIT=ops W_HEAP=
+  W_KIND=load W_UNIT=ops W_HEAP= W_WARM_MAX=
   case $1 in
     W1) W_DESC="read 100 B, 1 session, depth 1"
         W_ARGS="--sessions 1 --depth 1 --value 100 --nodes 1000 --mix read=100" ;;
@@ -40,6 +40,13 @@ workload() {
         W_ARGS="--lock 2 $POKE" W_UNIT=acquisitions ;;
     X5) W_DESC="take and release one lock, 50 sessions"
         W_ARGS="--lock 50 $POKE" W_UNIT=acquisitions ;;
+    X6) W_DESC="read 200 KiB, 6 sessions, depth 4"
+        W_ARGS="--sessions 6 --depth 4 --value 204800 --nodes 50 --mix read=100" ;;
+    # No log is purged, and each server writes gigabytes in a minute.
+    X7) W_DESC="write 200 KiB, 6 sessions, depth 4"
+        W_ARGS="--sessions 6 --depth 4 --value 204800 --nodes 50 --mix write=100 $POKE" W_WARM_MAX=30 ;;
+    X8) W_DESC="getChildren of 5,000 names, 6 sessions, depth 4"
+        W_ARGS="--sessions 6 --depth 4 --value 0 --nodes 5000 --mix children=100" ;;
     *) return 1 ;;
   esac
 }

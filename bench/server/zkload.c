@@ -48,6 +48,7 @@ typedef int64_t i64;
 #define MAX_HOSTS 32
 #define MAX_PIDS 64
 #define MAX_FRAME (128u << 20)
+#define READ_ROOM (128u << 10)
 #define MAX_SECONDS_SERIES 4096
 
 /* ------------------------------------------------------------ protocol -- */
@@ -175,6 +176,7 @@ typedef struct { i64 t0; u64 aux; i32 xid; u32 node; u8 kind; } pend_t;
 typedef struct conn {
     int fd, host, idx, attempts, timeout_ms;
     u8 state, want_out, armed, dirty, poker;
+    void *tls;
     i32 next_xid;
     i64 t_begin, t_attempt, retry_at, last_tx, last_rx, last_zxid, last_wzxid, sid, t_close;
     u8 *part; size_t part_len, part_cap;
@@ -405,12 +407,14 @@ static void ep_ctl(conn_t *c, int op, u32 ev)
     if (epoll_ctl(ep, op, c->fd, &e) < 0) fatal(1, "epoll_ctl: %s", strerror(errno));
 }
 
+#include "zkload-tls.c"
+
 static void conn_lost(conn_t *c, const char *why);
 
 static void flush_out(conn_t *c)
 {
     while (c->out_off < c->out_len) {
-        ssize_t n = send(c->fd, c->out + c->out_off, c->out_len - c->out_off, MSG_NOSIGNAL);
+        ssize_t n = transport_send(c, c->out + c->out_off, c->out_len - c->out_off);
         if (n < 0) {
             if (errno == EINTR) continue;
             if (errno == EAGAIN) {
@@ -767,6 +771,7 @@ static void lock_on_event(conn_t *c, const u8 *b, u32 len, i64 now);
 
 static void conn_close_fd(conn_t *c)
 {
+    transport_close(c);
     if (c->fd >= 0) close(c->fd);
     c->fd = -1;
     outstanding -= c->cnt;
@@ -1060,13 +1065,13 @@ static void on_frame(conn_t *c, const u8 *f, u32 len, i64 now)
 static void conn_readable(conn_t *c)
 {
     size_t have = c->part_len;
-    if (have + 65536 > scratch_cap) {
-        scratch_cap = (have + 65536) * 2;
+    if (have + READ_ROOM > scratch_cap) {
+        scratch_cap = (have + READ_ROOM) * 2;
         scratch = realloc(scratch, scratch_cap);
         if (!scratch) fatal(1, "out of memory");
     }
     if (have) memcpy(scratch, c->part, have);
-    ssize_t n = recv(c->fd, scratch + have, scratch_cap - have, 0);
+    ssize_t n = transport_recv(c, scratch + have, scratch_cap - have);
     if (n < 0) {
         if (errno == EAGAIN || errno == EINTR) return;
         conn_lost(c, strerror(errno));
@@ -1173,8 +1178,10 @@ static void pump(i64 until)
             socklen_t sl = sizeof so;
             getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &so, &sl);
             if (so) conn_lost(c, strerror(so));
-            else if (e & EPOLLOUT) send_connect(c);
-            else if (e & (EPOLLHUP | EPOLLERR)) conn_lost(c, "connection reset");
+            else if (e & EPOLLOUT || c->tls) {
+                if (transport_open(c) > 0) send_connect(c);
+                else if (errno != EAGAIN) conn_lost(c, "the TLS handshake failed");
+            } else if (e & (EPOLLHUP | EPOLLERR)) conn_lost(c, "connection reset");
             continue;
         }
         if (e & (EPOLLIN | EPOLLHUP | EPOLLERR)) conn_readable(c);
@@ -1876,6 +1883,7 @@ static void usage(FILE *o)
 "  --root PATH         use this root node instead of a random one (it must not exist)\n"
 "  --rm-root PATH      remove PATH and all below it, do nothing else\n"
 "  --pids P,P...       server processes on this machine: CPU per op and RSS of exactly the window\n"
+"  --tls DIR           TLS with DIR/client.pem and DIR/ca.pem (only the program zkload-tls)\n"
 "  --timeout MS        session time-out asked for (30000)\n"
 "  --connect-timeout S give up on a session after S seconds of tries (30)\n"
 "  --poke MS           one more session per host reads a node every MS ms, unmeasured (0: none)\n"
@@ -1952,7 +1960,7 @@ int main(int argc, char **argv)
 {
     enum { OPT_HOSTS = 256, OPT_SESSIONS, OPT_DEPTH, OPT_SECONDS, OPT_WARMUP, OPT_VALUE, OPT_NODES, OPT_MIX, OPT_SYNC, OPT_MULTIOPS, OPT_EPH,
            OPT_RATE, OPT_WATCHERS, OPT_WNODES, OPT_WPERS, OPT_STORM, OPT_SCONC, OPT_PRELOAD, OPT_MULTI, OPT_FANOUT, OPT_KEEP, OPT_ROOT, OPT_RMROOT,
-           OPT_LOCK, OPT_PIDS, OPT_TIMEOUT, OPT_CTIMEOUT, OPT_POKE, OPT_STALL, OPT_NOFINAL, OPT_JSON, OPT_KV, OPT_HELP };
+           OPT_LOCK, OPT_PIDS, OPT_TIMEOUT, OPT_CTIMEOUT, OPT_POKE, OPT_STALL, OPT_NOFINAL, OPT_JSON, OPT_KV, OPT_TLS, OPT_HELP };
     static const struct option lo[] = {
         { "hosts", 1, 0, OPT_HOSTS }, { "sessions", 1, 0, OPT_SESSIONS }, { "depth", 1, 0, OPT_DEPTH },
         { "seconds", 1, 0, OPT_SECONDS }, { "warmup", 1, 0, OPT_WARMUP }, { "value", 1, 0, OPT_VALUE },
@@ -1963,6 +1971,7 @@ int main(int argc, char **argv)
         { "multi", 1, 0, OPT_MULTI }, { "fanout", 1, 0, OPT_FANOUT }, { "keep", 0, 0, OPT_KEEP }, { "root", 1, 0, OPT_ROOT },
         { "rm-root", 1, 0, OPT_RMROOT }, { "pids", 1, 0, OPT_PIDS }, { "timeout", 1, 0, OPT_TIMEOUT },
         { "poke", 1, 0, OPT_POKE }, { "connect-timeout", 1, 0, OPT_CTIMEOUT }, { "stall", 1, 0, OPT_STALL }, { "no-final-check", 0, 0, OPT_NOFINAL },
+        { "tls", 1, 0, OPT_TLS },
         { "lock", 1, 0, OPT_LOCK }, { "json", 0, 0, OPT_JSON }, { "kv", 0, 0, OPT_KV }, { "help", 0, 0, OPT_HELP }, { 0, 0, 0, 0 }
     };
     /* The modes that read an option. An option without an entry is for all of them. */
@@ -2019,6 +2028,7 @@ int main(int argc, char **argv)
         case OPT_STALL: opt.stall = num("stall", optarg, 0.5, 86400); break;
         case OPT_NOFINAL: opt.no_final_check = true; break;
         case OPT_JSON: opt.json = true; break;
+        case OPT_TLS: tls_start(optarg); break;
         case OPT_KV: opt.kv = true; break;
         case OPT_HELP: case 'h': usage(stdout); return 0;
         default: usage(stderr); return 1;
