@@ -30,6 +30,7 @@ import { bindAndStart } from "./server-listeners.ts";
 import type { Ports } from "./server-listeners.ts";
 import { startsWithSharedPort } from "./shared-quorum-port.ts";
 import { StartError } from "./start-error.ts";
+import { useNativeChecksums } from "./host/checksums.ts";
 
 const LAG_SAMPLE_MS = 100;
 
@@ -101,6 +102,7 @@ export class Instance {
         ? (await import("../core/server/standalone.ts")).StandaloneActor
         : (await import("../core/server/peer.ts")).PeerActor;
     drawHashKey();
+    useNativeChecksums();
     const actor = (this.#actor = new Server({ ...server, description }, drawSeed()));
     const authenticated = config.quorumAuth && new AuthenticatedPeer(actor as PeerActor, config.quorumAuth);
     let onRecovered = (): void => {};

@@ -9,9 +9,20 @@ const ADLER_BLOCK = 64;
 /** From here on reading words pays for making a view. */
 const VIEW_BYTES_MIN = 512;
 
+/** Continues the unsigned checksum `running` over all of `bytes`. */
+export type Checksum = (bytes: Uint8Array, running: number) => number;
+let hostAdler32: Checksum | undefined;
+let hostCrc32: Checksum | undefined;
+
+/** A host's faster functions for long inputs. They must give the same results, so they may be set at any time. */
+export function setChecksums(adler: Checksum | undefined, crc: Checksum | undefined): void {
+  [hostAdler32, hostCrc32] = [adler, crc];
+}
+
 /** Adler-32 of `bytes[start..end)`, continuing from `running` (1 at the beginning). Unsigned. */
 export function adler32(bytes: Uint8Array, start = 0, end: number = bytes.length, running = 1): number {
   if (end - start < VIEW_BYTES_MIN) return adler32Bytes(bytes, start, end, running);
+  if (hostAdler32 !== undefined) return hostAdler32(bytes.subarray(start, end), running >>> 0);
   const blocksEnd = end - ((end - start) % ADLER_BLOCK);
   return adler32Bytes(bytes, blocksEnd, end, adler32Blocks(viewOf(bytes), start, blocksEnd, running));
 }
@@ -99,7 +110,8 @@ function makeCrcTables(): Int32Array {
 
 /** CRC-32 (IEEE) of `bytes[start..end)`, continuing from `state`, which is itself a CRC (0 at the beginning). Unsigned. */
 export function crc32(bytes: Uint8Array, start = 0, end: number = bytes.length, state = 0): number {
-  if (end - start >= VIEW_BYTES_MIN) return crc32Words(viewOf(bytes), start, end, state) >>> 0;
+  if (end - start >= VIEW_BYTES_MIN)
+    return hostCrc32?.(bytes.subarray(start, end), state >>> 0) ?? crc32Words(viewOf(bytes), start, end, state) >>> 0;
   const t = CRC_TABLES;
   let crc = ~state;
   let at = start;
@@ -128,6 +140,8 @@ export function crc32(bytes: Uint8Array, start = 0, end: number = bytes.length, 
 
 /** {@link crc32} for a caller that has a view, which reads four bytes at once. Signed: such a number is never boxed. */
 export function crc32Words(view: DataView, start: number, end: number, state: number): number {
+  if (end - start >= VIEW_BYTES_MIN && hostCrc32 !== undefined)
+    return hostCrc32(new Uint8Array(view.buffer, view.byteOffset + start, end - start), state >>> 0) | 0;
   const t = CRC_TABLES;
   let crc = ~state;
   let at = start;

@@ -17,6 +17,7 @@ import { drawHashKey } from "../host/hash-key.ts";
 import { BootMarker } from "../power-loss.ts";
 import type { Changes } from "./pretended-files.ts";
 import { noChanges, PretendedFiles } from "./pretended-files.ts";
+import { useNativeChecksums } from "../host/checksums.ts";
 
 type Done = (op: DiskOp, outcome: DiskOutcome) => void;
 
@@ -56,6 +57,7 @@ export function runReadOnly(
   const done: Done = (...outcome) => void outcomes.push(outcome);
   const sink = { ...readOnlySink(config, changes, done, halt), ...options.writes?.(done) };
   drawHashKey();
+  useNativeChecksums();
   const cx = new Outbox(facts, () => 0);
   cx.begin(0, Date.now());
   actor.onStarted(cx);

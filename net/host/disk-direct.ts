@@ -7,6 +7,7 @@
  * of small writes, one of them writes the zeros of the next blocks too.
  */
 import fs from "node:fs";
+import { hasUnlimitedAddressSpace } from "./address-space.ts";
 import { diskError } from "./disk-calls.ts";
 
 export const BLOCK = 4096;
@@ -26,10 +27,7 @@ declare const WebAssembly: { Memory: new (size: { initial: number }) => { buffer
 const idleStages: Uint8Array[] = [];
 let stagesLeft = 8;
 
-/**
- * WebAssembly's is the only memory that Node aligns to a page. V8 reserves up to 10 GiB of address space for each,
- * which under a limit would be taken from the tree.
- */
+/** WebAssembly's is the only memory that Node aligns to a page. */
 function makeStage(): Uint8Array | undefined {
   if (stagesLeft > 0 && !hasUnlimitedAddressSpace()) stagesLeft = 0;
   if (stagesLeft === 0) return undefined;
@@ -39,14 +37,6 @@ function makeStage(): Uint8Array | undefined {
   } catch {
     stagesLeft = 0;
     return undefined;
-  }
-}
-
-function hasUnlimitedAddressSpace(): boolean {
-  try {
-    return /^Max address space +unlimited /m.test(fs.readFileSync("/proc/self/limits", "latin1"));
-  } catch {
-    return false;
   }
 }
 
