@@ -20,6 +20,8 @@ static void tls_start(const char *directory)
         fatal(1, "--tls: cannot use %s and %s", own, trusted);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_NO_AUTO_CHAIN);
+    /* The first choice of Java and OpenSSL. A setting of the machine would make handshakes incomparable. */
+    SSL_CTX_set1_groups_list(context, "X25519");
     SSL_CTX_set_read_ahead(context, 1);
     SSL_CTX_set_default_read_buffer_len(context, 64 << 10);
 }
