@@ -173,15 +173,22 @@ export class Link implements BareReader {
       this.#host.chunks.give(chunk);
       return void this.stream().destroy(taken);
     }
+    // A write with TLS never completes at once, and an empty one would cost as much as this one.
+    if ("encrypted" in this.#socket) return this.#writeThenRelease(chunk.subarray(0, length), chunk, length);
     if (taken < length) this.stream().write(chunk.subarray(taken, length));
     if (taken === length || this.stream().writableLength === 0) {
       this.#host.chunks.give(chunk);
       if (this.#passedHighWater) setImmediate(() => this.#written());
       return;
     }
-    this.#inFlight = length;
     // An empty write after the real one: the cheapest way to get a callback only if that did not complete at once.
-    this.stream().write(NOTHING, (error) => {
+    this.#writeThenRelease(NOTHING, chunk, length);
+  }
+
+  /** The first `length` bytes of `chunk` are in flight until the kernel has taken `bytes`. */
+  #writeThenRelease(bytes: Buffer, chunk: Buffer, length: number): void {
+    this.#inFlight = length;
+    this.stream().write(bytes, (error) => {
       if (error) return;
       this.#host.chunks.give(chunk);
       this.#inFlight = 0;
