@@ -16,6 +16,9 @@ export interface Sizes {
   readonly committedTxns: number;
 }
 
+/** A server's scratch buffer keeps this size between events, so that no value of the default maximum allocates it anew. */
+export const SCRATCH_BYTES_MAX: number = 3 * 1024 * 1024;
+
 /** Replies gathered for one connection before they are handed to the host. */
 export const REPLY_BATCH_BYTES: number = 64 * 1024;
 /** Beyond this much unsent on a connection, its requests are no longer read until everything has gone out. */
@@ -121,7 +124,7 @@ export const LEADER_CONNECT_TRIES: number = 10;
 /** When a learner has logged this much that is not durable, it stops reading from its leader until all of it is. */
 const LEARNER_BACKLOG_BYTES = 32 * 1024 * 1024;
 /** Bytes of proposals gathered for learners before they are handed to the host in the middle of an event. */
-export const LEARNER_BATCH_BYTES: number = 256 * 1024;
+const LEARNER_BATCH_BYTES = 256 * 1024;
 /** The bytes of a snapshot or of txns that a learner is sent per event while it synchronizes. */
 export const CATCH_UP_BYTES_PER_EVENT: number = 256 * 1024;
 /** When this much is unsent, the leader pauses a learner's synchronization until all of it has gone out. */

@@ -6,10 +6,28 @@ import { allocateBytes, copyBytes } from "../base/bytes.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
 const EMPTY = new Uint8Array(0);
-/** A spare buffer above this size is given back. */
-const KEEP_CAPACITY = 64 * 1024;
 /** Room for the rest of a short frame. */
 const KEEP_ROOM = 64;
+const LARGE_MIN = 8 * 1024;
+const LARGE_MAX = 2048 * 1024;
+const SPARES_MAX = 8;
+
+/**
+ * The buffers of large frames that have been read, for any connection. New ones would be zeroed and grown for each
+ * frame, and their memory makes V8 collect the whole heap.
+ */
+const spares: Uint8Array[] = [];
+
+/** At least `length` bytes, of no particular content. */
+function takeBuffer(length: number): Uint8Array {
+  if (length < LARGE_MIN) return allocateBytes(length);
+  const at = spares.findLastIndex((spare) => spare.length >= length);
+  return at < 0 ? new Uint8Array(length) : spares.splice(at, 1)[0]!;
+}
+
+function giveBuffer(bytes: Uint8Array): void {
+  if (bytes.length >= LARGE_MIN && bytes.length <= LARGE_MAX && spares.push(bytes) > SPARES_MAX) spares.shift();
+}
 
 export class ChunkBuffer {
   /** Unread bytes are `bytes[at..limit)`; the reader advances `at`. Valid until the next call. */
@@ -36,7 +54,7 @@ export class ChunkBuffer {
     const needed = left + chunk.length;
     if (this.#borrowed || this.limit + chunk.length > this.bytes.length) {
       const larger =
-        this.bytes.length >= needed && !this.#borrowed ? this.bytes : allocateBytes(Math.max(needed, left * 2));
+        this.bytes.length >= needed && !this.#borrowed ? this.bytes : takeBuffer(Math.max(needed, left * 2));
       if (larger === this.bytes) larger.copyWithin(0, this.at, this.limit);
       else copyBytes(this.bytes, this.at, this.limit, larger, 0);
       this.bytes = larger;
@@ -68,11 +86,12 @@ export class ChunkBuffer {
     if (!this.#borrowed) released?.(this.bytes, 0, this.at);
     const left = this.limit - this.at;
     if (left === 0) {
-      if (this.#borrowed || this.bytes.length > KEEP_CAPACITY) this.bytes = EMPTY;
+      if (!this.#borrowed) giveBuffer(this.bytes);
+      this.bytes = EMPTY;
       this.at = this.limit = 0;
     } else if (this.#borrowed) {
       // Not `slice`, which on a Node Buffer returns a view.
-      const kept = allocateBytes(left + KEEP_ROOM);
+      const kept = takeBuffer(left + KEEP_ROOM);
       copyBytes(this.bytes, this.at, this.limit, kept, 0);
       this.bytes = kept;
       this.at = 0;

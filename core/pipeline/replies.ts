@@ -6,7 +6,7 @@ import type { ConnId, Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import { Writer } from "../jute/writer.ts";
-import { REPLY_BATCH_BYTES } from "../limits.ts";
+import { REPLY_BATCH_BYTES, SCRATCH_BYTES_MAX } from "../limits.ts";
 import type { Backlog } from "./backlog.ts";
 import type { ServerStats } from "./stats.ts";
 import type { Audit } from "../verify.ts";
@@ -103,7 +103,7 @@ export class Replies {
     } else if (w.length > 0) this.#send(cx, this.#conn, w.bytes, 0, w.length);
     this.#conn = NO_CONN;
     w.clear();
-    if (w.bytes.length > 4 * REPLY_BATCH_BYTES) w.bytes = new Uint8Array(REPLY_BATCH_BYTES);
+    if (w.bytes.length > SCRATCH_BYTES_MAX) w.bytes = new Uint8Array(REPLY_BATCH_BYTES);
   }
 
   #send(cx: Context, conn: ConnId, bytes: Uint8Array, start: number, end: number): void {

@@ -20,6 +20,7 @@ import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, logHeader } from "
 import { makeMark, markName } from "./history-marks.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
+import { SCRATCH_BYTES_MAX } from "../limits.ts";
 
 export type TxnLogConfig = Pick<
   ServerConfig,
@@ -39,8 +40,6 @@ export type LogProgress = "not-mine" | "waiting" | "durable" | "full" | "io" | "
 
 /** Room that must be left before the padding is extended (Java: FilePadding). */
 const PADDING_MARGIN = 4096;
-/** An entry larger than this does not keep the scratch frame enlarged. */
-const FRAME_KEPT_BYTES = 256 * 1024;
 /** A scratch buffer for one entry. The host copies it at once. */
 let frame = new Uint8Array(4096);
 
@@ -156,7 +155,7 @@ export class TxnLog {
     }
     // The first four bytes, the high half of the checksum, stay zero.
     released?.(frame, 4, total);
-    if (total > FRAME_KEPT_BYTES) frame = new Uint8Array(4096);
+    if (frame.length > SCRATCH_BYTES_MAX) frame = new Uint8Array(4096);
     cx.facts.logged(zxid);
   }
 

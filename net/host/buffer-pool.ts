@@ -3,8 +3,8 @@
  * the kernel takes the whole write at once. The pool keeps thousands of small ones, for bursts to thousands of
  * connections.
  */
-const SIZES = [1024, 8 * 1024, 64 * 1024, 512 * 1024] as const;
-const POOLED_MAX = [4096, 512, 64, 8] as const;
+const SIZES = [1024, 8 * 1024, 64 * 1024, 512 * 1024, 1024 * 1024, 2048 * 1024, 4096 * 1024] as const;
+const POOLED_MAX = [4096, 512, 64, 8, 4, 2, 2] as const;
 
 export class Chunks {
   readonly #free: Buffer[][] = SIZES.map(() => []);

@@ -138,7 +138,7 @@ export class Disk {
     if (needed > step.bytes.length) {
       const bytes = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(needed)));
       bytes.set(step.bytes.subarray(0, step.length));
-      this.#recycle(step.bytes);
+      // The smaller buffer is dropped, or the next batch would begin in it and be copied again.
       step.bytes = bytes;
     }
     step.bytes.set(bytes.subarray(start, end), step.length);

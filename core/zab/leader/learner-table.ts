@@ -8,7 +8,7 @@ import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
 import type { Limits } from "../../limits.ts";
-import { LEARNER_BATCH_BYTES } from "../../limits.ts";
+import { SCRATCH_BYTES_MAX } from "../../limits.ts";
 import { PacketType, writeActivate, writePacket } from "../../protocol/quorum-packets.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import { invariant } from "../../invariant.ts";
@@ -192,5 +192,5 @@ export class LearnerTable {
 
 function restart(w: Writer): void {
   w.clear();
-  if (w.bytes.length > 4 * LEARNER_BATCH_BYTES) w.bytes = new Uint8Array(1024);
+  if (w.bytes.length > SCRATCH_BYTES_MAX) w.bytes = new Uint8Array(1024);
 }

@@ -7,12 +7,9 @@
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
-import { LEADER_CONNECT_TRIES } from "../../limits.ts";
+import { LEADER_CONNECT_TRIES, SCRATCH_BYTES_MAX } from "../../limits.ts";
 import { PacketStream, PacketType, writePacket } from "../../protocol/quorum-packets.ts";
 import type { Audit } from "../../verify.ts";
-
-/** A larger buffer is given back after the event that needed it. */
-const OUT_KEPT_BYTES: number = 1024 * 1024;
 
 /** Reasons for not reading more of what the leader sends; any of them suffices. */
 export const Pause = {
@@ -157,7 +154,7 @@ export class LeaderLink {
     if (out.length === 0) return;
     if (this.#conn !== undefined) cx.send(this.#conn, out.bytes, 0, out.length);
     out.clear();
-    if (out.bytes.length > OUT_KEPT_BYTES) out.bytes = new Uint8Array(1024);
+    if (out.bytes.length > SCRATCH_BYTES_MAX) out.bytes = new Uint8Array(1024);
   }
 
   /** Nothing more is sent or received. What was gathered in this event is dropped. */
