@@ -23,10 +23,13 @@ workload() {
         W_ARGS="--sessions 16 --depth 64 --value 1024 --nodes 1000 --mix read=90,write=10 $POKE" ;;
     W5) W_DESC="create + delete 100 B, 16 sessions, depth 64"
         W_ARGS="--sessions 16 --depth 64 --value 100 --nodes 100 --mix create=100 $POKE" ;;
+    # With TLS, each window of the warm-up begins with 1,000 handshakes.
     W6) W_DESC="watch fan-out, 1 writer, 1000 watchers of one node, one-shot"
-        W_ARGS="--watchers 1000 --watch-nodes 1 --value 100 $POKE" W_UNIT=notifications ;;
-    W7) W_DESC="connect storm, open then close 2000 sessions, 32 at a time"
-        W_ARGS="--connect-storm 2000 --storm-concurrency 32 $POKE" W_UNIT=sessions ;;
+        W_ARGS="--watchers 1000 --watch-nodes 1 --value 100 $POKE" W_UNIT=notifications W_WARM_MAX=${tls:+8} ;;
+    W7) local storm=2000
+        [ -z "${tls:-}" ] || storm=200
+        W_DESC="connect storm, open then close $storm sessions, 32 at a time"
+        W_ARGS="--connect-storm $storm --storm-concurrency 32 $POKE" W_UNIT=sessions ;;
     W8) W_DESC="memory, 1,000,000 znodes of 100 B, pipelined creates"
         W_ARGS="--preload 1000000 --value 100 --sessions 8 --depth 100 --fanout 1000 --keep $POKE"
         W_KIND=memory W_UNIT=znodes W_HEAP=2048 ;;
