@@ -58,6 +58,7 @@ static ssize_t transport_recv(conn_t *c, u8 *bytes, size_t room)
     size_t got = 0;
     ssize_t n;
     do {
+        if (room - got < SSL3_RT_MAX_PLAIN_LENGTH) fatal(1, "internal: no room for a TLS record");
         SSL_set_read_ahead(c->tls, room - got >= READ_ROOM);
         n = tls_result(c, SSL_read(c->tls, bytes + got, SSL3_RT_MAX_PLAIN_LENGTH));
         if (n > 0) got += (size_t)n;

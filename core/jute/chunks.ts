@@ -9,8 +9,10 @@ const EMPTY = new Uint8Array(0);
 /** Room for the rest of a short frame. */
 const KEEP_ROOM = 64;
 const LARGE_MIN = 8 * 1024;
-const LARGE_MAX = 2048 * 1024;
-const SPARES_MAX = 8;
+const SPARES_MAX = 32;
+const SPARE_BYTES_MAX = 8 * 1024 * 1024;
+/** Or a slow client could hold megabytes with a few kilobytes of input. */
+const OVERSIZE_MAX = 4;
 
 /**
  * The buffers of large frames that have been read, for any connection. New ones would be zeroed and grown for each
@@ -21,12 +23,16 @@ const spares: Uint8Array[] = [];
 /** At least `length` bytes, of no particular content. */
 function takeBuffer(length: number): Uint8Array {
   if (length < LARGE_MIN) return allocateBytes(length);
-  const at = spares.findLastIndex((spare) => spare.length >= length);
+  const at = spares.findLastIndex((spare) => spare.length >= length && spare.length <= OVERSIZE_MAX * length);
   return at < 0 ? new Uint8Array(length) : spares.splice(at, 1)[0]!;
 }
 
 function giveBuffer(bytes: Uint8Array): void {
-  if (bytes.length >= LARGE_MIN && bytes.length <= LARGE_MAX && spares.push(bytes) > SPARES_MAX) spares.shift();
+  if (bytes.length < LARGE_MIN) return;
+  released?.(bytes, 0, bytes.length);
+  spares.push(bytes);
+  let total = spares.reduce((sum, { length }) => sum + length, 0);
+  while (spares.length > SPARES_MAX || total > SPARE_BYTES_MAX) total -= spares.shift()!.length;
 }
 
 export class ChunkBuffer {
@@ -57,6 +63,7 @@ export class ChunkBuffer {
         this.bytes.length >= needed && !this.#borrowed ? this.bytes : takeBuffer(Math.max(needed, left * 2));
       if (larger === this.bytes) larger.copyWithin(0, this.at, this.limit);
       else copyBytes(this.bytes, this.at, this.limit, larger, 0);
+      if (larger !== this.bytes && !this.#borrowed) giveBuffer(this.bytes);
       this.bytes = larger;
       this.at = 0;
       this.limit = left;
@@ -100,6 +107,7 @@ export class ChunkBuffer {
     this.#borrowed = false;
   }
 
+  /** A frame may still be in use, so its buffer does not become a spare. */
   clear(): void {
     this.bytes = EMPTY;
     this.at = this.limit = 0;

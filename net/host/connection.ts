@@ -168,13 +168,13 @@ export class Link implements BareReader {
     const length = this.#used;
     this.#chunk = NOTHING;
     this.#used = 0;
+    // A write with TLS never completes at once, and an empty one would cost as much as this one.
+    if ("encrypted" in this.#socket) return this.#writeThenRelease(chunk.subarray(0, length), chunk, length);
     const taken = this.#descriptor === undefined ? 0 : writeNow(this.#descriptor, chunk, length);
     if (typeof taken !== "number") {
       this.#host.chunks.give(chunk);
       return void this.stream().destroy(taken);
     }
-    // A write with TLS never completes at once, and an empty one would cost as much as this one.
-    if ("encrypted" in this.#socket) return this.#writeThenRelease(chunk.subarray(0, length), chunk, length);
     if (taken < length) this.stream().write(chunk.subarray(taken, length));
     if (taken === length || this.stream().writableLength === 0) {
       this.#host.chunks.give(chunk);
