@@ -28,7 +28,9 @@ add_side() { if [ ${#sides[@]} = 0 ]; then sides=(-A "$1" -a "$2"); else sides+=
 for other in "${against[@]:-apache}"; do
   case $other in
     none) [ ${#against[@]} = 1 ] || die "--against none excludes any other --against" ;;
-    limit) add_side "env BENCH_NULL_LOG=1 ./null-side.sh" limit ;;
+    limit)
+      [[ " ${options[*]} " != *" -t "* ]] || die "--against limit does not support -t"
+      add_side "env BENCH_NULL_LOG=1 ./null-side.sh" limit ;;
     apache)
       ./apache-ensemble.sh class-path > /dev/null ||
         die "Apache ZooKeeper is not installed. To measure this server alone: npm run bench -- --against none"

@@ -84,6 +84,7 @@ export class ChunkBuffer {
     return (b[at]! << 24) | (b[at + 1]! << 16) | (b[at + 2]! << 8) | b[at + 3]!;
   }
 
+  /** A view, valid until the next `accept` or `keep`. Then another connection may get its memory. */
   unread(): Uint8Array {
     return this.bytes.subarray(this.at, this.limit);
   }
