@@ -91,7 +91,9 @@ test("regressions: a warning names the run of another test, and one that a known
   const other = await simulate({ ...options, name: "tasks" }, queue("persistent"));
   expect(other.warnings.join()).toContain(`${file} is a run of "jobs"`);
   const hidden = await simulate({ ...options, known: ["twice"] }, buggy);
-  expect(hidden.warnings).toEqual([`${file} ended with the known finding twice, so it did not pass. Fix that finding, or narrow its entry.`]);
+  expect(hidden.warnings).toEqual([
+    `${file} ended with the known finding twice, so it did not pass. Fix that finding, or narrow its entry.`,
+  ]);
 });
 
 test.each([

@@ -121,7 +121,9 @@ test("no session: a process that never tries to connect gets a warning", async (
   const { warnings } = await simulate({ ...QUICK, runs: 2, strict: false }, (world) =>
     world.process("ann", () => {}, DAEMON),
   );
-  expect(warnings).toEqual(["No process got a ZooKeeper session in any run. None tried to connect. Let a process await its connection to the servers."]);
+  expect(warnings).toEqual([
+    "No process got a ZooKeeper session in any run. None tried to connect. Let a process await its connection to the servers.",
+  ]);
 });
 
 test.each<[string, (its: Environment) => unknown, object]>([
