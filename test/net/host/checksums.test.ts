@@ -38,7 +38,7 @@ test("the host's checksums agree with core's for any length, offset and running 
     expect(simd(bytes.subarray(start, end), running)).toBe(own[0]);
   });
   fc.assert(agree, { numRuns: sized(500, 50_000) });
-});
+}, 300_000);
 
 test("core uses the host's checksums for long inputs only", () => {
   setChecksums(
