@@ -54,7 +54,7 @@ test.each([{ faultPeriod: 5000 }, { faults: ["cut", "pause"] }])("%j rules out t
 test.each([
   ["exits", exits],
   ["throws", () => Promise.reject(new Error("no ZooKeeper"))],
-  ["waits in vain", () => vi.waitFor(() => assert.fail())],
+  ["times out in vi.waitFor", () => vi.waitFor(() => assert.fail())],
 ])("a process that %s gets a warning that fails no test", async (_, giveUp) => {
   const { warnings } = await simulate(OPTIONS, registering(giveUp, { daemon: true }));
   expect(warnings).toEqual([expect.stringMatching(/^ann gave up in an outage of ZooKeeper/)]);
