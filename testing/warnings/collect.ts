@@ -52,7 +52,8 @@ export class TestWarnings {
   add(one: Warning, save?: SaveRun): void {
     const { key, text, error, lacksPlace = false } = one;
     if (this.#intended.silences(one)) return void this.#silenced.add(key);
-    if (this.#first.has(key) || (lacksPlace && this.#silenced.has(key))) return;
+    const outranksNotice = this.#first.get(key)?.level === "notice" && one.level !== "notice";
+    if ((this.#first.has(key) && !outranksNotice) || (lacksPlace && this.#silenced.has(key))) return;
     const replay = error && save && this.all.filter(isSlip).length < SLIPS_MAX ? `\n${save(error)}` : "";
     this.#first.set(key, isSlip(one) ? { ...one, text: `${text} ${DECLARE}${replay}` } : one);
   }

@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { simulate } from "../../../testing/index.ts";
+import { TestWarnings } from "../../../testing/warnings/collect.ts";
 import { Intended } from "../../../testing/warnings/intended.ts";
 import { WARNINGS } from "../../../testing/warnings/table.ts";
 import { warning } from "../../../testing/warnings/warning.ts";
@@ -42,4 +43,10 @@ test("the console and the error of failOnWarning show the id that intended takes
   warn.mockRestore();
   expect(await messageOf(run({ failOnWarning: true }))).toMatch(/\[returned-false]$/);
   expect((await run({ failOnWarning: true, intended: ["returned-false"] })).warnings).toEqual([]);
+});
+
+test("a notice does not hide a later warning with the same cause that can fail the test", () => {
+  const warnings = new TestWarnings(new Intended());
+  for (const id of ["gave-up", "gave-up-at-timeout", "gave-up"]) warnings.add(warning(id, {}, "ann gave up"));
+  expect(warnings.all.map(({ id }) => id)).toEqual(["gave-up-at-timeout"]);
 });
