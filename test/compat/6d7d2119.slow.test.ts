@@ -1,36 +1,18 @@
 /** What users stored with release 0.6.0 opens whole. Its commit 6d7d2119 wrote fixtures/6d7d2119; never regenerate it. */
 import { describe, expect, test } from "vitest";
 import { readScenario } from "../../sim/index.ts";
-import { eventually, shell, Site } from "../net/site.ts";
+import { eventually, shell } from "../net/site.ts";
 import { runVivarium } from "../support/launch.ts";
-import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
+import { linesOf, Release } from "./release.ts";
 
 const release = new Release("6d7d2119");
-
-const linesOf = (text: string) =>
-  text
-    .trim()
-    .split("\n")
-    .map((line) => JSON.parse(line));
-
-/** The nodes of an export by their paths, without the czxids, which no import brings back. */
-function nodesOf(text: string) {
-  const nodes = linesOf(text).slice(1, -1);
-  return Object.fromEntries(nodes.map(({ czxid: _czxid, ...node }) => [node.path, node]));
-}
 
 test("a standalone server's data directory written by 0.6.0 still opens, with all its znodes", async () => {
   await release.expectTree(await release.fill("standalone").start(), "standalone.json");
 });
 
-test("members' data directories written by 0.6.0 still open without a repair, with all their znodes", async () => {
-  const sites = await release.members("member-1", "member-2");
-  await startAll(sites);
-  for (const site of sites) {
-    await release.expectTree(site, "members.json");
-    expect(await metricOf(site, "repairs_finished")).toBe(0);
-  }
-});
+test("members' data directories written by 0.6.0 still open without a repair, with all their znodes", () =>
+  release.expectMembersOpen());
 
 test.each(["standalone", "member-1"])("data verify accepts the data directory %s written by 0.6.0", (name) =>
   release.expectVerifies(name),
@@ -43,16 +25,7 @@ test("a backup saved by 0.6.0 can still be restored", async () => {
 
 test.each(["export.jsonl", "live-export.jsonl"])(
   "%s of 0.6.0 is imported with its data, ACLs, modes, counters and versions",
-  async (file) => {
-    const site = await new Site(...SETTINGS).start();
-    // The import writes its journal beside the file.
-    const copy = site.write(file, release.read(file));
-    const output = await shell(`127.0.0.1:${site.server.clientPort}`, `import -y -counters -versions "${copy}"\n`);
-    expect(output).not.toContain("lacks sequence counters");
-    await site.server.stop();
-    const { stdout } = runVivarium(["data", "export", site.file, "/app"]);
-    expect(nodesOf(stdout), output).toMatchObject(nodesOf(release.read(file)));
-  },
+  (file) => release.expectImports(file),
 );
 
 test("an export of the data of 0.6.0 has every value that 0.6.0 wrote", () => {

@@ -6,12 +6,24 @@ import { formatSchedule, readSchedule } from "../../real/chaos/schedule.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { readFailure } from "../../sim/explore/failure-file.ts";
 import { readScenario, writeScenario } from "../../sim/index.ts";
-import { ADMIN, leaderFirst, Site, threeSites } from "../net/site.ts";
+import { ADMIN, leaderFirst, shell, Site, threeSites } from "../net/site.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
 import { MemoryDisk } from "../support/memory-disk.ts";
 
 /** What the servers that wrote the data directories had in their zoo.cfg. */
 export const SETTINGS: readonly string[] = ["dataLogDir=./log", "extendedTypesEnabled=true"];
+
+export const linesOf = (text: string) =>
+  text
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+
+/** The nodes of an export by their paths, without the czxids, which no import brings back. */
+function nodesOf(text: string) {
+  const nodes = linesOf(text).slice(1, -1);
+  return Object.fromEntries(nodes.map(({ czxid: _czxid, ...node }) => [node.path, node]));
+}
 
 /** The files that one release wrote. Names are relative to its folder. */
 export class Release {
@@ -85,6 +97,28 @@ export class Release {
     await zk.close();
     const json = JSON.stringify(tree, (_, value) => (typeof value === "bigint" ? String(value) : value));
     expect(JSON.parse(json)).toEqual(JSON.parse(this.read(file)));
+  }
+
+  /** member-1 and member-2 serve members.json without a repair. */
+  async expectMembersOpen(): Promise<void> {
+    const sites = await this.members("member-1", "member-2");
+    await startAll(sites);
+    for (const site of sites) {
+      await this.expectTree(site, "members.json");
+      expect(await metricOf(site, "repairs_finished")).toBe(0);
+    }
+  }
+
+  /** An export of `/app` is imported into an empty server, which then exports the same nodes. */
+  async expectImports(file: string): Promise<void> {
+    const site = await new Site(...SETTINGS).start();
+    // The import writes its journal beside the file.
+    const copy = site.write(file, this.read(file));
+    const output = await shell(`127.0.0.1:${site.server.clientPort}`, `import -y -counters -versions "${copy}"\n`);
+    expect(output).not.toContain("lacks sequence counters");
+    await site.server.stop();
+    const { stdout } = runVivarium(["data", "export", site.file, "/app"]);
+    expect(nodesOf(stdout), output).toMatchObject(nodesOf(this.read(file)));
   }
 
   expectVerifies(name: string): void {

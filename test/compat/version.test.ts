@@ -19,6 +19,6 @@ test("the changelog begins with the package's version", () => {
 
 test("the package's version is not that of a pinned release", () => {
   const released = fs.readdirSync(FIXTURES).map(versionOf);
-  expect(released).toEqual(expect.arrayContaining(["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"]));
+  expect(released).toEqual(expect.arrayContaining(["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"]));
   expect(released).not.toContain(version);
 });

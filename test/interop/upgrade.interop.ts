@@ -13,8 +13,8 @@ import { buildRelease } from "./support/release.ts";
 import { fullOnly, fullTest } from "../support/size.ts";
 
 const RELEASES = [
-  ...fullOnly("9c2241f", "ed0b5ce", "ecc76f8", "00d93169", "aac487d5", "9db64552", "217ddc24"),
-  "6d7d2119",
+  ...fullOnly("9c2241f", "ed0b5ce", "ecc76f8", "00d93169", "aac487d5", "9db64552", "217ddc24", "6d7d2119"),
+  "04bbbc74",
 ];
 const built = new Map<string, string>();
 beforeAll(() => RELEASES.forEach((commit) => built.set(commit, buildRelease(commit))), 400_000);
