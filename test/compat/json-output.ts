@@ -27,7 +27,7 @@ const QUERIES: Readonly<Record<string, string>> = {
   snapshot: "?streaming=false",
   top: "?seconds=0",
 };
-const release = new Release("aac487d5");
+const release = new Release("0.3.0");
 
 /** `program` is the path of the package's command. */
 export async function jsonFieldsOf(program: string): Promise<FieldsByPlace> {
@@ -179,7 +179,7 @@ async function fromFiles(program: string, add: Add) {
 }
 
 async function fromBackupsAndHistory(program: string, add: Add) {
-  const site = new Release("217ddc24").fill("standalone");
+  const site = new Release("0.5.0").fill("standalone");
   const truncated = site.write("truncated", fs.readFileSync(release.path("backup")).subarray(0, 500));
   for (const [state, file] of Object.entries({ intact: release.path("backup"), damaged: truncated }))
     add(
@@ -191,7 +191,7 @@ async function fromBackupsAndHistory(program: string, add: Add) {
 }
 
 async function fromReplays(program: string, add: Add) {
-  const stored = new Release("6d7d2119");
+  const stored = new Release("0.6.0");
   const files = {
     passed: stored.path("scenario.json"),
     failed: stored.path("commit-without-quorum-seed-1.shrunk.json"),
@@ -202,7 +202,7 @@ async function fromReplays(program: string, add: Add) {
 }
 
 async function fromRepeatedImport(program: string, add: Add) {
-  const site = await new Release("6d7d2119").fill("standalone-in-import").start();
+  const site = await new Release("0.6.0").fill("standalone-in-import").start();
   const shell = ["shell", "-server", `127.0.0.1:${site.server.clientPort}`, "--json"];
   const words = ["import", "-y", "-list", "-counters", "-renumber", "-append", "-doubtful", site.path("deleted.jsonl")];
   add("$ vivarium shell, import -list", ...parseLines((await run(program, [...shell, ...words])).out));

@@ -17,6 +17,11 @@ test("the changelog begins with the package's version", () => {
   expect(/^## (.*)$/m.exec(read(ROOT, "CHANGELOG.md"))?.[1]).toBe(version);
 });
 
+test("the folder of a release is named by its version, and by its date if an earlier release has that version", () => {
+  for (const folder of fs.readdirSync(FIXTURES))
+    expect(folder.replace(/-\d{4}-\d\d-\d\d$/, "")).toBe(versionOf(folder));
+});
+
 test("the package's version is not that of a pinned release", () => {
   const released = fs.readdirSync(FIXTURES).map(versionOf);
   expect(released).toEqual(expect.arrayContaining(["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"]));

@@ -487,7 +487,7 @@ runbookTest(
 
 test("runbooks: the files that a single server kept before a restore are served", async () => {
   const site = await prepare(1);
-  const kept = repositoryPath("test/compat/fixtures/aac487d5/standalone-with-kept");
+  const kept = repositoryPath("test/compat/fixtures/0.3.0/standalone-with-kept");
   const variables = {
     DATA: `${kept}/data`,
     LOGS: `${kept}/log`,

@@ -10,14 +10,23 @@ import { addAdminServers } from "./support/admin.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
 import { buildRelease } from "./support/release.ts";
-import { fullOnly, fullTest } from "../support/size.ts";
+import { fullTest, sample } from "../support/size.ts";
 
-const RELEASES = [
-  ...fullOnly("9c2241f", "ed0b5ce", "ecc76f8", "00d93169", "aac487d5", "9db64552", "217ddc24", "6d7d2119"),
-  "04bbbc74",
-];
+/** The newest first, by their names in test/compat. */
+const COMMITS = {
+  "0.7.0": "04bbbc74",
+  "0.6.0": "6d7d2119",
+  "0.5.0": "217ddc24",
+  "0.4.0": "9db64552",
+  "0.3.0": "aac487d5",
+  "0.2.0": "00d93169",
+  "0.1.0-2026-12-26": "ecc76f8",
+  "0.1.0-2026-12-25": "ed0b5ce",
+  "0.1.0": "9c2241f",
+};
+const RELEASES = sample(Object.keys(COMMITS));
 const built = new Map<string, string>();
-beforeAll(() => RELEASES.forEach((commit) => built.set(commit, buildRelease(commit))), 400_000);
+beforeAll(() => RELEASES.forEach((release) => built.set(release, buildRelease(COMMITS[release]))), 400_000);
 
 test.each(RELEASES)(
   "upgrading from %s and back loses no write and no session, and sets nothing aside",
@@ -37,13 +46,13 @@ test.each(RELEASES)(
     const first = ensemble.member(1);
     await first.stop();
     fs.writeFileSync(path.join(first.dataDir, "version-2/rewriting"), REPAIR_REQUESTED);
-    if (release === "9c2241f") {
+    if (release === "0.1.0") {
       first.launch("vivarium", RELEASED);
       await until("the release refuses to start", () => first.exitCode === 3, 30_000);
     }
 
     // 0.2.0 drops the identity that the ensemble has drawn in between.
-    for (const program of [COMMAND, RELEASED, ...(release === "00d93169" ? [COMMAND] : [])]) {
+    for (const program of [COMMAND, RELEASED, ...(release === "0.2.0" ? [COMMAND] : [])]) {
       for (const member of ensemble.members) {
         await member.stop();
         member.launch("vivarium", program);
@@ -71,13 +80,13 @@ fullTest("a restore is refused until the last voter is upgraded, and earlier rel
     for (const member of ensemble.members) member.launch("vivarium", programOf(member.id));
     await ensemble.awaitServing(60_000);
   };
-  const [ours, old] = [ensemble.member(1), built.get("ed0b5ce")!];
+  const [ours, old] = [ensemble.member(1), built.get("0.1.0-2026-12-25")!];
   await restartAll((id) => (id === 2 ? old : COMMAND));
   const image = await backup(ours);
   expect((await restore(ours, image)).status).toBe(409);
   await restartAll(() => COMMAND);
   expect((await restore(ours, image)).status).toBe(200);
-  await restartAll(() => built.get("ecc76f8")!);
+  await restartAll(() => built.get("0.1.0-2026-12-26")!);
   await restartAll(() => old);
   expect(ensemble.members.map((member) => member.log()).join()).not.toContain("damaged");
 });

@@ -18,7 +18,7 @@ import { failureOf, ONCE } from "./failure.ts";
 import { buffer } from "node:stream/consumers";
 import { directoryForFile } from "../support/file-directory.ts";
 
-const backup = new URL("../compat/fixtures/00d93169/backup", import.meta.url);
+const backup = new URL("../compat/fixtures/0.2.0/backup", import.meta.url);
 const BYTES = readFileSync(backup);
 const directory = directoryForFile("vivarium-backup-");
 

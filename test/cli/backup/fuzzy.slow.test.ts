@@ -24,7 +24,7 @@ const vivarium = (site: Site, ...args: string[]) =>
 
 /** The snapshot begins at 0x16, and has the txn 0x17. With `lacksWrite`, its digest is that of another tree. */
 async function writeSnapshot(site: Site, txn, { lacksWrite = false, digestEnabled = true } = {}) {
-  const { image } = readBackupFile(`${ROOT}/test/compat/fixtures/aac487d5/backup`, DEFAULT_SERVER_CONFIG);
+  const { image } = readBackupFile(`${ROOT}/test/compat/fixtures/0.3.0/backup`, DEFAULT_SERVER_CONFIG);
   const table = image.tree.aclEntries();
   image.tree.apply({ clientId: 1n, cxid: 1, zxid: 0x17, time: 1, type: txn.type }, txn, NO_LISTENER);
   image.tree.aclEntries = () => table;

@@ -92,7 +92,7 @@ test("deletes are refused if the logs begin after both the session and --since",
 });
 
 test("a backup gives its one state", () => {
-  const backup = path.join(FIXTURES, "aac487d5/backup");
+  const backup = path.join(FIXTURES, "0.3.0/backup");
   const { status, records } = data("export", backup, "/");
   expect([status, records.at(-1)]).toEqual([0, { type: "end", nodes: records.length - 2 }]);
   expect(data("export", backup, "/", "--at", records[0].zxid).records).toEqual(records);
@@ -100,7 +100,7 @@ test("a backup gives its one state", () => {
 });
 
 test("a gzipped backup is exported under any name, and --inexact does not mark an exact one", () => {
-  const [backup, packed] = [path.join(FIXTURES, "aac487d5/backup"), directory().file("saved")];
+  const [backup, packed] = [path.join(FIXTURES, "0.3.0/backup"), directory().file("saved")];
   fs.writeFileSync(packed, gzipSync(fs.readFileSync(backup)));
   expect(data("export", packed, "/", "--inexact")).toMatchObject({
     status: 0,
@@ -110,7 +110,7 @@ test("a gzipped backup is exported under any name, and --inexact does not mark a
 
 test("a fuzzy backup is exported on request and marked, also after a seed", async () => {
   const { dataDir, file } = directory();
-  const { image } = readBackupFile(path.join(FIXTURES, "aac487d5/backup"), DEFAULT_SERVER_CONFIG);
+  const { image } = readBackupFile(path.join(FIXTURES, "0.3.0/backup"), DEFAULT_SERVER_CONFIG);
   image.tree.treeDigest.high += 1;
   await fs.promises.writeFile(file("saved"), encodeImage(image, DEFAULT_SERVER_CONFIG));
   const seeded = path.join(dataDir, "seeded");
@@ -140,20 +140,21 @@ test("a kept set is exported by its name, or as a directory without version-2", 
     "--log-dir",
     path.join(FIXTURES, fixture, "log", set),
   ];
-  const [single, set] = ["aac487d5/standalone-with-kept", "before-restore.100000001"];
+  const [single, set] = ["0.3.0/standalone-with-kept", "before-restore.100000001"];
   const { records } = data("export", ...placeOf(single), "--kept", set);
   expect(records[0].zxid).toMatch(/^0x..$/);
   expect(data("export", ...placeOf(single, set)).records).toEqual(records);
   expect(data("export", ...placeOf(single), "--kept", "other").stderr).toContain(`keeps only ${set}`);
   expect(data("export", ...placeOf(single), "--kept", "damaged-1798563736150").stderr).toContain("has no snapshot");
   expect(
-    data("export", ...placeOf("ecc76f8/member-in-repair"), "--kept", "damaged-1798278407068-*").records[0].zxid,
+    data("export", ...placeOf("0.1.0-2026-12-26/member-in-repair"), "--kept", "damaged-1798278407068-*").records[0]
+      .zxid,
   ).toMatch(/^0x1/);
 });
 
 test("a backup whose table lacks an ACL is inexact, although its digest matches", async () => {
   const saved = directory().file("saved");
-  const { image } = readBackupFile(path.join(FIXTURES, "aac487d5/backup"), DEFAULT_SERVER_CONFIG);
+  const { image } = readBackupFile(path.join(FIXTURES, "0.3.0/backup"), DEFAULT_SERVER_CONFIG);
   await fs.promises.writeFile(saved, encodeImage(image, DEFAULT_SERVER_CONFIG));
   expect(data("export", saved, "/app").status).toBe(0);
   const { tree } = image;
@@ -166,7 +167,7 @@ test("a backup whose table lacks an ACL is inexact, although its digest matches"
 
 test("--inexact does not open a node whose ACL was set while the snapshot was written", async () => {
   const saved = directory().file("snapshot.16");
-  const { image } = readBackupFile(path.join(FIXTURES, "aac487d5/backup"), DEFAULT_SERVER_CONFIG);
+  const { image } = readBackupFile(path.join(FIXTURES, "0.3.0/backup"), DEFAULT_SERVER_CONFIG);
   const table = image.tree.aclEntries();
   const txn = { type: OpCode.setACL, path: "/app", acl: [{ scheme: "ip", id: "127.0.0.9", perms: 31 }], version: 1 };
   image.tree.apply({ clientId: 1n, cxid: 1, zxid: 0x17, time: 1, type: txn.type }, txn, NO_LISTENER);

@@ -17,7 +17,7 @@ test("the JSON Schema accepts the catalogue, generated scenarios, manual example
       ([, json]) => json!,
     ),
     JSON.stringify({ clients: [{}], faults: FAULT_KINDS.map(({ example }) => ({ when: { at: 1 }, fault: example })) }),
-    read("test/compat/fixtures/ed0b5ce/failed-campaign/commit-without-quorum-seed-1.json"),
+    read("test/compat/fixtures/0.1.0-2026-12-25/failed-campaign/commit-without-quorum-seed-1.json"),
   ];
   for (const file of files) {
     readScenario(file);

@@ -1,4 +1,4 @@
-/** What users stored with release 0.4.0 opens whole. Its commit 9db64552 wrote fixtures/9db64552; never regenerate it. */
+/** What users stored with release 0.4.0 opens whole. Its commit 9db64552 wrote fixtures/0.4.0; never regenerate it. */
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import { LINEAGE_FILE } from "../../core/storage/files.ts";
@@ -11,7 +11,7 @@ import { SimStorage } from "../support/sim-storage.ts";
 import { configWith } from "../support/storage-history.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 
-const release = new Release("9db64552");
+const release = new Release("0.4.0");
 
 test("a standalone server's data directory written by 0.4.0 still opens, with all its znodes", async () => {
   await release.expectTree(await release.fill("standalone").start(), "standalone.json");
@@ -60,7 +60,7 @@ test("a backup taken by 0.4.0 can still be restored", async () => {
 test.each([
   ["saved-run.json", "../0.1.0/lock.mjs", 1, { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
   ["saved-clock.json", "clock.mjs", 1, { what: "3 newer nodes for 2 jobs of a" }],
-  ["saved-commands.json", "../aac487d5/commands.mjs", 1, { what: "3 nodes for add 41, add 0" }],
+  ["saved-commands.json", "../0.3.0/commands.mjs", 1, { what: "3 nodes for add 41, add 0" }],
   ["saved-example.json", "example.mjs", 2, { what: "2 nodes for /second-" }],
 ])("the saved run %s of 0.4.0 still fails the same way", (file, program, seed, violation) => {
   expect(release.replayRun(file, program)).toMatchObject({ seed, violation });

@@ -1,4 +1,4 @@
-/** What users stored with a release opens whole. Commit 9c2241f wrote fixtures/0.1.0; never regenerate it. */
+/** What users stored with release 0.1.0 opens whole. Its commit 9c2241f wrote fixtures/0.1.0; never regenerate it. */
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";

@@ -1,5 +1,5 @@
 /**
- * What users stored with release 0.2.0 opens whole. Its commit 00d93169 wrote fixtures/00d93169; never regenerate it.
+ * What users stored with release 0.2.0 opens whole. Its commit 00d93169 wrote fixtures/0.2.0; never regenerate it.
  * No release writes saved runs of version 4, but 0.2.0 reads them: commit 625bd1a0 wrote saved-network-4.json.
  */
 import fs from "node:fs";
@@ -15,7 +15,7 @@ import { eventually, leaderFirst, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 
-const release = new Release("00d93169");
+const release = new Release("0.2.0");
 
 describe("a standalone server's data directory written by 0.2.0", () => {
   test("still opens, with all its znodes", async () => {
@@ -159,7 +159,7 @@ test("a backup taken by 0.2.0 can still be restored", async () => {
 
 test.each([
   ["saved-run.json", "../0.1.0/lock.mjs", 1, { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
-  ["saved-values.json", "../ecc76f8/jobs.mjs", 1, { what: '4 nodes for {"name":"a","jobs":3}' }],
+  ["saved-values.json", "../0.1.0-2026-12-26/jobs.mjs", 1, { what: '4 nodes for {"name":"a","jobs":3}' }],
   ["saved-period.json", "late.mjs", 6, { what: "the job was created twice" }],
   ["saved-network-4.json", "network.mjs", 1, { what: "SYN sent again, failover delayed" }],
   ["saved-network-5.json", "network.mjs", 1, { what: "SYN sent again, failover at once" }],

@@ -1,10 +1,10 @@
-/** What users stored with commit ed0b5ce opens whole. That commit wrote fixtures/ed0b5ce; never regenerate it. */
+/** What users stored with 0.1.0 of 2026-12-25 opens whole. Its commit ed0b5ce wrote the fixtures; never regenerate them. */
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import { eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { Release, startAll } from "./release.ts";
 
-const release = new Release("ed0b5ce");
+const release = new Release("0.1.0-2026-12-25");
 
 const BEFORE = ["before0", "before1", "before2"];
 const ALL = ["after0", "after1", "after2", ...BEFORE];
@@ -21,19 +21,19 @@ async function threeMembers() {
   return (await threeSites(["dataLogDir=./log"])).map((site) => release.fill("member", site));
 }
 
-test("a failing run saved by release ed0b5ce replays with the same failure", () => {
+test("a failing run saved by 0.1.0 of 2026-12-25 replays with the same failure", () => {
   const violation = { property: "one at a time: the lock", at: expect.closeTo(1131, -1) };
   expect(release.replayRun("saved-run.json", "../0.1.0/lock.mjs")).toMatchObject({ seed: 1, violation });
 });
 
-test("two data directories written by release ed0b5ce form an ensemble that serves all znodes", async () => {
+test("two data directories written by 0.1.0 of 2026-12-25 form an ensemble that serves all znodes", async () => {
   const sites = (await threeMembers()).slice(1);
   await startAll(sites);
   for (const site of sites) expect(await nodesOf(site)).toEqual(ALL);
 });
 
 test.each(["repair-requested", "repair-receiving"])(
-  "a member with release ed0b5ce's repair marker file %s finishes its repair from the leader",
+  "a member with 0.1.0 of 2026-12-25's repair marker file %s finishes its repair from the leader",
   async (note) => {
     const sites = await threeMembers();
     sites[2]!.write("data/version-2/rewriting", release.read(note));
@@ -43,23 +43,23 @@ test.each(["repair-requested", "repair-receiving"])(
   },
 );
 
-test("a backup taken by release ed0b5ce can still be restored", async () => {
+test("a backup taken by 0.1.0 of 2026-12-25 can still be restored", async () => {
   expect(await nodesOf(await release.restoreBackup())).toEqual(BEFORE);
 });
 
-test("a failure file from release ed0b5ce keeps every field, and still violates its invariant", () => {
+test("a failure file from 0.1.0 of 2026-12-25 keeps every field, and still violates its invariant", () => {
   release.expectFailureReplays("failed-campaign/commit-without-quorum-seed-1.json", "Q1");
 });
 
-test("a simulation campaign's report from release ed0b5ce keeps every field when merged", () => {
+test("a simulation campaign's report from 0.1.0 of 2026-12-25 keeps every field when merged", () => {
   release.expectReportMerges();
 });
 
-test("a chaos fault schedule from release ed0b5ce is read with every field", () => {
+test("a chaos fault schedule from 0.1.0 of 2026-12-25 is read with every field", () => {
   release.expectScheduleReads();
 });
 
-describe("a restore from backup that was interrupted under release ed0b5ce", () => {
+describe("a restore from backup that was interrupted under 0.1.0 of 2026-12-25", () => {
   const [LEFTOVER, MOVED] = ["data/restore.6500000001", "before-restore.6500000001"];
   function move(site: Site, from: string, to: string) {
     site.write(to, fs.readFileSync(site.path(from)));

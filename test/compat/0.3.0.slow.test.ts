@@ -1,4 +1,4 @@
-/** What users stored with release 0.3.0 opens whole. Its commit aac487d5 wrote fixtures/aac487d5; never regenerate it. */
+/** What users stored with release 0.3.0 opens whole. Its commit aac487d5 wrote fixtures/0.3.0; never regenerate it. */
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -13,7 +13,7 @@ import { runNode, runVivarium } from "../support/launch.ts";
 import { changedFields, fieldsOf } from "./fields.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 
-const release = new Release("aac487d5");
+const release = new Release("0.3.0");
 
 /** What `data kept` of 0.3.0 listed in each directory, and the sets that its purge removed with a limit of 0. */
 const KEPT: Record<string, { kept: { name: string }[] }> = JSON.parse(release.read("kept.json"));
@@ -172,7 +172,7 @@ test("a backup taken by 0.3.0 can still be restored", async () => {
 
 test.each([
   ["saved-run.json", "../0.1.0/lock.mjs", 1, { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
-  ["saved-values.json", "../ecc76f8/jobs.mjs", 1, { what: '4 nodes for {"name":"a","jobs":3}' }],
+  ["saved-values.json", "../0.1.0-2026-12-26/jobs.mjs", 1, { what: '4 nodes for {"name":"a","jobs":3}' }],
   ["saved-tuple.json", "tuple.mjs", 1, { what: '4 nodes for [["a",3]]' }],
   ["saved-commands.json", "commands.mjs", 82, { what: "3 nodes for add 41, add 0" }],
   ["saved-commands-drawn.json", "commands.mjs", 1, { what: "3 nodes for add 41, add 0" }],

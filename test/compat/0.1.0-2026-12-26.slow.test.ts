@@ -1,12 +1,12 @@
-/** What users stored with commit ecc76f8 opens whole. That commit wrote fixtures/ecc76f8; never regenerate it. */
+/** What users stored with 0.1.0 of 2026-12-26 opens whole. Its commit ecc76f8 wrote the fixtures; never regenerate them. */
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import { eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 
-const release = new Release("ecc76f8");
+const release = new Release("0.1.0-2026-12-26");
 
-describe("a standalone server's data directory written by release ecc76f8", () => {
+describe("a standalone server's data directory written by 0.1.0 of 2026-12-26", () => {
   test("still opens, with all its znodes", async () => {
     await release.expectTree(await release.fill("standalone").start(), "standalone.json");
   });
@@ -18,7 +18,7 @@ describe("a standalone server's data directory written by release ecc76f8", () =
   });
 });
 
-describe("an ensemble's data directories written by release ecc76f8", () => {
+describe("an ensemble's data directories written by 0.1.0 of 2026-12-26", () => {
   test.each([
     ["two that logged every write", ["member-1", "member-2"]],
     ["one of them just after a SNAP", ["member-1", undefined, "member-after-snap"]],
@@ -74,11 +74,11 @@ describe("an ensemble's data directories written by release ecc76f8", () => {
 });
 
 test.each(["standalone", "member-1", "member-after-snap", "reconfigured-1"])(
-  "data verify accepts the data directory %s written by release ecc76f8",
+  "data verify accepts the data directory %s written by 0.1.0 of 2026-12-26",
   (name) => release.expectVerifies(name),
 );
 
-test("a backup taken by release ecc76f8 can still be restored", async () => {
+test("a backup taken by 0.1.0 of 2026-12-26 can still be restored", async () => {
   const site = await release.restoreBackup();
   await eventually(() => release.expectTree(site, "standalone.json"));
 });
@@ -86,7 +86,7 @@ test("a backup taken by release ecc76f8 can still be restored", async () => {
 test.each([
   ["saved-run.json", "../0.1.0/lock.mjs", { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
   ["saved-values.json", "jobs.mjs", { property: "no duplicates", what: '4 nodes for {"name":"a","jobs":3}' }],
-])("the run %s saved by release ecc76f8 still fails the same way", (file, program, violation) => {
+])("the run %s saved by 0.1.0 of 2026-12-26 still fails the same way", (file, program, violation) => {
   expect(release.replayRun(file, program)).toMatchObject({ seed: 1, violation });
 });
 
@@ -97,10 +97,10 @@ test.each([
   release.expectFailureReplays(file, invariant);
 });
 
-test("a simulation campaign's report from release ecc76f8 keeps every field when merged", () => {
+test("a simulation campaign's report from 0.1.0 of 2026-12-26 keeps every field when merged", () => {
   release.expectReportMerges();
 });
 
-test("a chaos fault schedule from release ecc76f8 is read with every field", () => {
+test("a chaos fault schedule from 0.1.0 of 2026-12-26 is read with every field", () => {
   release.expectScheduleReads();
 });

@@ -1,11 +1,11 @@
-/** What users stored with release 0.6.0 opens whole. Its commit 6d7d2119 wrote fixtures/6d7d2119; never regenerate it. */
+/** What users stored with release 0.6.0 opens whole. Its commit 6d7d2119 wrote fixtures/0.6.0; never regenerate it. */
 import { describe, expect, test } from "vitest";
 import { readScenario } from "../../sim/index.ts";
 import { eventually, shell } from "../net/site.ts";
 import { runVivarium } from "../support/launch.ts";
 import { linesOf, Release } from "./release.ts";
 
-const release = new Release("6d7d2119");
+const release = new Release("0.6.0");
 
 test("a standalone server's data directory written by 0.6.0 still opens, with all its znodes", async () => {
   await release.expectTree(await release.fill("standalone").start(), "standalone.json");

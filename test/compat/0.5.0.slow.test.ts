@@ -1,4 +1,4 @@
-/** What users stored with release 0.5.0 opens whole. Its commit 217ddc24 wrote fixtures/217ddc24; never regenerate it. */
+/** What users stored with release 0.5.0 opens whole. Its commit 217ddc24 wrote fixtures/0.5.0; never regenerate it. */
 import { describe, expect, test } from "vitest";
 import { packZxid } from "../../core/base/zxid.ts";
 import { Lineage } from "../../core/storage/lineage-file.ts";
@@ -8,7 +8,7 @@ import { runVivarium } from "../support/launch.ts";
 import { fieldsOf } from "./fields.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 
-const release = new Release("217ddc24");
+const release = new Release("0.5.0");
 
 const linesOf = (text: string) =>
   text
