@@ -102,7 +102,7 @@ test("the npm package contains the built code and the docs, and no tests", () =>
         ![".ts", ".cts"].some((ending) => existsSync(path.join(checkout, sourceOf(file) + ending))),
     ),
   ).toEqual([]);
-  expect(packed.size).toBeLessThan(3_000_000);
+  expect(packed.size).toBeLessThan(4_000_000);
 });
 
 test("the vivarium command runs from the installed package", () => {
