@@ -13,9 +13,9 @@ interface UserProject {
   readonly node: (words: string, code?: number) => string;
 }
 
-/** The project exists while the tests of the calling file run. */
-export function userProject(): UserProject {
-  const project = mkdtempSync(path.join(tmpdir(), "vivarium-project-"));
+/** The project exists while the tests of the calling file run. The name of its folder begins with `folder`. */
+export function userProject(folder: string = "vivarium-project-"): UserProject {
+  const project = mkdtempSync(path.join(tmpdir(), folder));
   const write = (name: string, text: string): void => writeFileSync(path.join(project, name), text);
   beforeAll(() => {
     const modules = path.join(project, "node_modules");

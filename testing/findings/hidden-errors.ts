@@ -1,6 +1,5 @@
 /** Words the finding for an error that a restart has hidden, and recognizes that error again in a replay. */
 import { describeError, isError, ProcessExit } from "../base/errors.ts";
-import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { kindOfText } from "../runtime/points.ts";
 import { warning } from "../warnings/warning.ts";
@@ -21,7 +20,7 @@ interface HiddenError {
 
 export function describeHidden({ process, role, thrown, culprit, facts }: HiddenError): Warning {
   const error = describeWithin(thrown, culprit);
-  const place = [culprit, thrown].map((one) => placeIn(mapStack(isError(one) ? (one.stack ?? "") : ""))).find(Boolean);
+  const place = [culprit, thrown].map((one) => placeIn(isError(one) ? (one.stack ?? "") : "")).find(Boolean);
   const when = facts === undefined ? "without any fault, and restartAfter hid it" : `${facts}, and was restarted`;
   const id = thrown instanceof ProcessExit ? "hidden-exit" : facts === undefined ? "hidden-error" : "unexplained-error";
   // One line may throw for many names and numbers, but a library's call may fail with several codes.

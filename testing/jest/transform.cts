@@ -1,7 +1,9 @@
 /** A jest transformer that converts an ES module to CommonJS, unless jest is loading it as ESM. */
+import type * as Path from "node:path";
 import type * as Url from "node:url";
 import type * as Esbuild from "esbuild";
 
+const path = require("node:path") as typeof Path;
 const url = require("node:url") as typeof Url;
 const esbuild = require("esbuild") as typeof Esbuild;
 
@@ -11,7 +13,8 @@ module.exports = {
     const define = { "import.meta.url": JSON.stringify(url.pathToFileURL(file).href) };
     return esbuild.transformSync(source, {
       format: "cjs",
-      sourcefile: file,
+      // A source map has URLs, in which a folder's `#` or `%` would mean something else.
+      sourcefile: path.basename(file),
       sourcemap: true,
       define,
       supported: { "dynamic-import": false },

@@ -1,8 +1,9 @@
 /** Access to the real Node process and call stack. jest runs tests in a sandbox with copies of `process` and `node:module`. */
 import type Module from "node:module";
-import { isAbsolute, sep } from "node:path";
+import { sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runInThisContext } from "node:vm";
+import { withPath } from "./frames.ts";
 
 export const realProcess = runInThisContext("process") as NodeJS.Process;
 export const RealModule: typeof Module = realProcess.getBuiltinModule("node:module");
@@ -28,21 +29,15 @@ const OWN_FILE = /^(core|net|sim|recipes|testing)[/\\]/;
 const CLIENT_PACKAGE = /[/\\]node_modules[/\\]vivarium-client[/\\]/;
 const NOT_USERS = /^(node:|null:|undefined:)|node_modules.(@?vite|vitest|@?jest)/;
 
-/** On Windows, vitest names the files that it compiles with forward slashes. */
-export function nativePath(file: string): string {
-  return isAbsolute(file) ? file.replaceAll("/", sep) : file;
-}
-
 /** For a result of {@link callers}. */
 export function isOwnFile(site: string): boolean {
-  const file = site.startsWith("file:") ? fileURLToPath(site) : nativePath(site);
+  const file = withPath(site);
   return file.startsWith(OWN_FOLDER) ? OWN_FILE.test(file.slice(OWN_FOLDER.length)) : CLIENT_PACKAGE.test(file);
 }
 
 /** For a result of {@link callers}: it is in the workloads of `vivarium torture`, which act as a test's code. */
 export function isOfTorture(site: string): boolean {
-  const file = site.startsWith("file:") ? fileURLToPath(site) : nativePath(site);
-  return file.startsWith(`${OWN_FOLDER}torture${sep}`);
+  return withPath(site).startsWith(`${OWN_FOLDER}torture${sep}`);
 }
 
 /** For a result of {@link callers}: it is not in Node, the test kit or the test runner. */
@@ -53,18 +48,4 @@ export function isUserSite(site: string | undefined): boolean {
 /** `file:line:column` of the innermost caller that is not Node, the test kit or the test runner. */
 export function userCaller(): string | undefined {
   return callers(20).find(isUserSite);
-}
-
-/** As {@link userCaller}, and slower: the line is that of the source, if the file was compiled. */
-export function userLine(): string | undefined {
-  const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = 20;
-  const { stack = "" } = new Error("caller");
-  Error.stackTraceLimit = stackTraceLimit;
-  return sitesOf(stack).find(isUserSite);
-}
-
-/** `file:line:column` of each frame of a formatted stack. */
-export function sitesOf(stack: string): string[] {
-  return stack.split("\n").flatMap((frame) => /^\s+at (?:async )?(?:.*? \()?(.*:\d+:\d+)\)?$/.exec(frame)?.[1] ?? []);
 }

@@ -34,6 +34,10 @@ export interface VitestExports {
 
 interface WorkerState {
   readonly current?: Task;
+  readonly evaluatedModules?: {
+    readonly idToModuleMap: ReadonlyMap<string, unknown>;
+    getModuleSourceMapById?(id: string): object | null;
+  };
   readonly resolvingModules?: ReadonlySet<string>;
   onCleanup?(listener: () => void): void;
 }

@@ -6,7 +6,6 @@
 import { createHook, executionAsyncResource } from "node:async_hooks";
 import type { AsyncHook } from "node:async_hooks";
 import { RUNNING } from "../platform/context.ts";
-import { mapStack } from "../runtime/modules/compile.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
 import { callers, isOfTorture, isOwnFile, isUserSite } from "../platform/platform.ts";
 
@@ -53,7 +52,7 @@ export class UserPlaces {
     const site = sites.find((one) => (RUN_FILE.test(one) && isOwnFile(one)) || isApplication(one));
     if (site === undefined || isOwnFile(site) || isOfTorture(site)) return undefined;
     if (!this.#places.has(site))
-      this.#places.set(site, placeIn(mapStack(new Origin(undefined, frames + 2).stack))?.replace(/:\d+$/, ""));
+      this.#places.set(site, placeIn(new Origin(undefined, frames + 2).stack)?.replace(/:\d+$/, ""));
     return this.#places.get(site);
   }
 }

@@ -2,7 +2,6 @@
 import { stripVTControlCharacters } from "node:util";
 import type { Runner } from "../world/runner.ts";
 import { failedAssertions } from "../runners/failed-assertions.ts";
-import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { EXPLAINED, isSameError } from "../findings/hidden-errors.ts";
 import { warning } from "../warnings/warning.ts";
@@ -12,7 +11,7 @@ const MESSAGE_MAX = 200;
 /** Call it at the end of a run that has passed so far. */
 export function reportDroppedAssertions({ backend, coverage }: Runner): void {
   for (const [error, process] of failedAssertions(backend.runtime.id)) {
-    const place = placeIn(mapStack(error.stack ?? ""));
+    const place = placeIn(error.stack ?? "");
     const facts = { name: process, error: describe(error), place };
     coverage.warnings.add({
       ...warning("dropped-assertion", facts, `dropped ${place ?? process}`),

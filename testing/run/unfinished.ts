@@ -7,7 +7,6 @@ import { SESSION_NONE } from "../../core/base/ids.ts";
 import { SimulatedBackend } from "../backend/simulated.ts";
 import type { RunWarnings } from "../warnings/collect.ts";
 import type { Runner } from "../world/runner.ts";
-import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { kindOfText } from "../runtime/points.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
@@ -116,7 +115,7 @@ function raiseTimer(warnings: RunWarnings, timer: Timer, name: string): void {
 }
 
 function describeTimer({ origin, delay, every, hasFired }: Timer): { readonly key: string; readonly work: string } {
-  const place = placeIn(mapStack(origin!.stack));
+  const place = placeIn(origin!.stack);
   const kind = origin!.label ?? `${every === undefined ? "a timer" : "an interval"} of ${delay} ms`;
   const unfired = every !== undefined && hasFired !== true ? ", which had not fired" : "";
   // Most runs do not record the place of a short sleep.

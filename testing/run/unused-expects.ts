@@ -1,6 +1,5 @@
 /** Reports each `expect` that has checked nothing: it has no matcher, or the run has ended before it. */
 import type { Runner } from "../world/runner.ts";
-import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { mayBeCalledAt } from "../syntax/calls.ts";
 import type { Expectation } from "../runners/expectation.ts";
@@ -45,5 +44,5 @@ function reportPending(runner: Runner, expectation: Expectation): void {
 
 /** `file:line:column` of the call. */
 function placeOf({ origin }: Expectation): string | undefined {
-  return placeIn(mapStack(origin?.stack ?? ""));
+  return placeIn(origin?.stack ?? "");
 }

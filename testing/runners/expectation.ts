@@ -1,6 +1,5 @@
 /** Follows one call of `expect` in a simulated process, until its matcher has run. */
 import { types } from "node:util";
-import { mapStack } from "../runtime/modules/compile.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { isThenable } from "../base/violation.ts";
@@ -181,7 +180,7 @@ export class Expectation {
   }
 
   #reportPromise(): void {
-    const place = placeIn(mapStack((this.origin ?? new Origin()).stack)) ?? this.process.name;
+    const place = placeIn((this.origin ?? new Origin()).stack) ?? this.process.name;
     this.process.warnings.raise("expect-of-promise", { place, matcher: this.matcher }, `expect of a promise ${place}`);
   }
 

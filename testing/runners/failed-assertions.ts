@@ -3,7 +3,6 @@ import { chainOf, describeError, isError } from "../base/errors.ts";
 import { running } from "../runtime/process-actor.ts";
 import { isInAttempt } from "./attempts.ts";
 import { placeIn } from "../runtime/origin.ts";
-import { mapStack } from "../runtime/modules/compile.ts";
 
 const PER_RUN_MAX = 10_000;
 const byRun = new WeakMap<object, Map<Error, string>>();
@@ -30,7 +29,7 @@ export function noteExpected(error: unknown): void {
 
 /** A `rejects` has passed, or has met a `loss` that it does not expect. One that never passes may be wrong about that loss. */
 export function noteRejects({ stack = "" }: { readonly stack?: string } = {}, loss?: unknown): void {
-  const place = placeIn(mapStack(stack))?.replace(/:\d+$/, "");
+  const place = placeIn(stack)?.replace(/:\d+$/, "");
   if (loss === undefined) running()?.warnings.refute(`rejects ${place}`);
   else running()?.warnings.raise("rejects-never-passed", { place, error: describeError(loss) }, `rejects ${place}`);
 }

@@ -2,6 +2,7 @@
 import { observeExpects } from "./expect-calls.ts";
 import { simulateNodeWaits } from "./node-test.ts";
 import { isVitest, reportMissing, vitestExports, vitestWorker } from "../platform/vitest.ts";
+import { correctSourceMapLookup } from "./vitest-source-maps.ts";
 import { simulateVitestWaits } from "./vitest-waits.ts";
 
 /** Idempotent. Call it outside the simulation, before the first `await`. */
@@ -9,6 +10,7 @@ export function prepareTestRunner(): void {
   observeExpects();
   if (!isVitest()) return simulateNodeWaits();
   simulateVitestWaits();
+  correctSourceMapLookup();
   if (vitestExports() === undefined) {
     const consequence = "the kit sees neither the test's name nor the calls of expect and vi.waitFor";
     reportMissing("__vitest_index__", consequence);

@@ -1,5 +1,4 @@
 /** Makes `vi.waitFor`, `vi.waitUntil` and `expect.poll` wait in virtual time, and fail the test when they time out. */
-import { mapStack } from "../runtime/modules/compile.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
 import { wrapIfPresent } from "../runtime/patch.ts";
 import { running } from "../runtime/process-actor.ts";
@@ -29,7 +28,7 @@ export function simulateVitestWaits(): void {
   wrapIfPresent(vi, "waitFor", (process, real, args) => {
     const origin = new Origin();
     const check = (value: unknown): unknown => {
-      const place = value === false ? (placeIn(mapStack(origin.stack)) ?? process.name) : undefined;
+      const place = value === false ? (placeIn(origin.stack) ?? process.name) : undefined;
       if (place !== undefined) process.warnings.raise("wait-for-false", { place });
       return value;
     };

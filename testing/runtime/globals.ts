@@ -2,9 +2,9 @@
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import { isInLoadedFile } from "./modules/loaded-files.ts";
-import { Origin } from "./origin.ts";
+import { Origin, userLine } from "./origin.ts";
 import { wrap } from "./patch.ts";
-import { callers, isUserSite, userLine } from "../platform/platform.ts";
+import { callers, isUserSite } from "../platform/platform.ts";
 import { bound } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { running, TIMEOUT_MIN } from "./process-actor.ts";

@@ -3,7 +3,8 @@
  * that finds them is slow, so it is enabled only in some runs of a test.
  */
 import { createHook } from "node:async_hooks";
-import { callers, isOwnFile, userCaller, userLine } from "../platform/platform.ts";
+import { callers, isOwnFile, userCaller } from "../platform/platform.ts";
+import { userLine } from "./origin.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { isDateForeign } from "./runtime.ts";
 import { running } from "./process-actor.ts";

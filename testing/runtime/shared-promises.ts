@@ -3,7 +3,7 @@
  * promise's reactions. The hooks are slow, so they run only in some runs.
  */
 import { promiseHooks } from "node:v8";
-import { userLine } from "../platform/platform.ts";
+import { userLine } from "./origin.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { running } from "./process-actor.ts";
 

@@ -14,7 +14,7 @@ import { environmentOf } from "../process/environment.ts";
 import { Circumstances } from "../findings/circumstances.ts";
 import { unexplainedIn } from "../findings/explained.ts";
 import { describeHidden, EXPLAINED, isSameError } from "../findings/hidden-errors.ts";
-import { mapStack } from "../runtime/modules/compile.ts";
+import { mapStack } from "../runtime/modules/source-maps.ts";
 import { modulesOf, resolveEntry } from "../runtime/modules/registry.ts";
 import { ProcessActor } from "../runtime/process-actor.ts";
 import { variablesOf } from "../runtime/process.ts";

@@ -1,8 +1,6 @@
 /** Compiles a file, once, to a function that evaluates it as a new module. esbuild converts ESM and TypeScript. */
 import { existsSync, readFileSync } from "node:fs";
-import type { SourceMapping } from "node:module";
 import path from "node:path";
-import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
 import type * as Esbuild from "esbuild";
 import type { Import, Unlinked } from "../../syntax/esm.ts";
@@ -11,6 +9,7 @@ import { COMMONJS_VARIABLES, compilesAsCommonJs, usesSymbol } from "../../syntax
 import type { Callback } from "../patch.ts";
 import { isSandboxed, RealModule } from "../../platform/platform.ts";
 import { sandboxContext, withJestCoverage } from "./jest.ts";
+import { inlineMap, scriptUrl, sourceMaps, sourceUrlComment } from "./source-maps.ts";
 import { projectOf, withDecoratorMetadata } from "./tsconfig.ts";
 
 export interface Compiled {
@@ -33,7 +32,6 @@ const NAME_HELPER = /^([^`]*?\n)var (__name\d*) = \(target, value\) => __defProp
 const HOISTED_NAME_HELPER =
   '$1function $2(target, value) { return ({}).constructor.defineProperty(target, "name", { value, configurable: true }); }';
 const compiled = new Map<string, Compiled>();
-const sourceMaps = new Map<string, string>();
 const load = RealModule.createRequire(import.meta.url);
 const esbuild = (): typeof Esbuild => load("esbuild") as typeof Esbuild;
 
@@ -97,7 +95,7 @@ function compileEsm(file: string, source: string): Compiled {
   const getters = exports.map(([exported, local]) => `get ${JSON.stringify(exported)}() { return ${local}; }`);
   const generator = `function* () { "use strict"; ${HOOKS}.define({ ${getters.join(", ")} }); yield;\n${body}\n}`;
   const build = (prefix: string): Callback =>
-    toFunction(file, HOOKS, `with (${HOOKS}.bindings) return ${prefix} ${generator}`, pathToFileURL(file).href);
+    toFunction(file, HOOKS, `with (${HOOKS}.bindings) return ${prefix} ${generator}`, scriptUrl(file));
   return { imports, hasTopLevelAwait, evaluate: build(hasTopLevelAwait ? "async" : "") };
 }
 
@@ -126,7 +124,7 @@ function transform(file: string, source: string, format: "cjs" | "esm", mayAwait
 
 /** `filename`: what call sites report. */
 function toFunction(file: string, parameters: string, body: string, filename: string = file): Callback {
-  const comments = `\n//# sourceURL=${file.replace(/\s/g, encodeURIComponent)}${inlineMap(file)}`;
+  const comments = sourceUrlComment(file) + inlineMap(file);
   if (!isSandboxed && sourceMaps.has(file) && process.env["NODE_V8_COVERAGE"]) {
     // Node passes a source map to coverage tools only if its own loader has compiled the code, and while that module lives.
     const module = new RealModule(file) as NodeJS.Module & { _compile(...args: string[]): unknown };
@@ -144,16 +142,6 @@ function toFunction(file: string, parameters: string, body: string, filename: st
   return (0, eval)(`(function (${parameters}) {${body}\n})${comments}`) as Callback;
 }
 
-/** The comment from which a debugger reads the source map. Empty for a file that runs unchanged. */
-function inlineMap(file: string): string {
-  const map = sourceMaps.get(file);
-  if (map === undefined) return "";
-  const { mappings, sources, ...rest } = JSON.parse(map) as { mappings: string; sources: string[] };
-  // Converted code starts on line 2.
-  const shifted = { ...rest, sources: sources.map(() => pathToFileURL(file).href), mappings: `;${mappings}` };
-  return `\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(JSON.stringify(shifted)).toString("base64")}`;
-}
-
 function isDeclaredEsm(file: string): boolean {
   if (/\.[cm][jt]s$/.test(file)) return /\.m.s$/.test(file);
   for (let folder = path.dirname(file); folder !== path.dirname(folder); folder = path.dirname(folder)) {
@@ -161,20 +149,4 @@ function isDeclaredEsm(file: string): boolean {
     if (existsSync(manifest)) return (load(manifest) as { type?: string }).type === "module";
   }
   return false;
-}
-
-/** Rewrites the positions in a stack trace from converted code to its source. Converted code starts on line 2. */
-export function mapStack(stack: string): string {
-  return stack.replace(/(?<=[( ])([^\s(]+):(\d+):(\d+)/g, (position, name: string, line: string, column: string) => {
-    const file = name.replaceAll("%20", " ");
-    const map = sourceMaps.get(file);
-    if (map === undefined) return position;
-    const entry: Partial<SourceMapping> = new RealModule.SourceMap(JSON.parse(map)).findEntry(
-      Number(line) - 2,
-      Number(column) - 1,
-    );
-    return entry.originalLine === undefined
-      ? position
-      : `${pathToFileURL(file).href}:${entry.originalLine + 1}:${entry.originalColumn! + 1}`;
-  });
 }

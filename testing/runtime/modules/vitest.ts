@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { reportMissing } from "../../platform/vitest.ts";
 import { compilesAsCommonJs } from "../../syntax/modules.ts";
-import { nativePath } from "../../platform/platform.ts";
+import { nativePath } from "../../platform/frames.ts";
 import type { ProcessActor } from "../process-actor.ts";
 import { reportDependency } from "./watch.ts";
 import { outOfSimulation } from "../../platform/context.ts";
