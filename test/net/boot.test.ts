@@ -49,7 +49,8 @@ describe.each([
   onLinux.each([0, 1, -1])("is live if new and empty, despite an old marker and a clock step of %i years", (years) => {
     const site = new Site();
     site.write(BOOT_FILE, EARLIER_BOOT);
-    const lock = leaveLock(site, pid, "");
+    // The file system's clock may differ from this process's, by which its own lock is judged.
+    const lock = leaveLock(site, pid, "", pid === process.pid ? Date.now() : undefined);
     const now = Date.now() + years * YEAR_MS;
     const spies = [vi.spyOn(Date, "now").mockReturnValue(now), vi.spyOn(fs, "fstatSync")];
     spies[1].mockImplementation((fd) => Object.assign(fs.statSync(`/proc/self/fd/${fd}`), { mtimeMs: now }));

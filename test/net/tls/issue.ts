@@ -59,7 +59,7 @@ export function issue(name: string, issuer?: Issued, traits: Traits = {}): Issue
     der(2, hex((serial++).toString(16))),
     ECDSA_SHA256,
     commonName(issuer?.name ?? name),
-    sequence(time(Date.UTC(2000)), time(traits.expiresAt ?? Date.UTC(traits.isExpired ? 2001 : 2200))),
+    sequence(time(0), time(traits.expiresAt ?? (traits.isExpired ? 1000 : Date.UTC(2200)))),
     commonName(name),
     keys.publicKey.export({ type: "spki", format: "der" }),
     der(0xa3, sequence(...extensions)),

@@ -215,3 +215,10 @@ test("a list of cipher suites or of protocols admits nothing that it leaves out"
     /ciphersuites: names no suite of TLS 1.3/,
   );
 });
+
+test("the tests' certificates are valid whatever the machine's clock says", () => {
+  const text = fs.readdirSync(file("")).map(read).join("");
+  const all = text.match(/-+BEGIN CERTIFICATE[^]+?END CERTIFICATE-+/g).map((pem) => new X509Certificate(pem));
+  const years = all.map(({ validFrom, validTo }) => [validFrom, validTo].map((at) => new Date(at).getUTCFullYear()));
+  expect(years).toEqual(all.map(() => [1970, 2126]));
+});
