@@ -7,6 +7,7 @@ import type { ChildProcess } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import path from "node:path";
+import { Option } from "commander";
 import type { Command } from "commander";
 import { spawn } from "cross-spawn";
 import { isWindows } from "../net/platform.ts";
@@ -29,7 +30,11 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 export function register(command: Command): void {
   command
     .argument("<command...>", "the test command")
-    .option("-w, --workers <n>", "parallel processes", whole(1), availableParallelism())
+    .addOption(
+      new Option("-w, --workers <n>", "parallel processes")
+        .argParser(whole(1))
+        .default(availableParallelism(), "one for each core"),
+    )
     .option("-r, --runs <n>", "seeds for each test", whole(1), 10_000)
     .option("--seed <seed>", "the first seed, a number or text", seedUpTo(), 1)
     .passThroughOptions()
