@@ -37,9 +37,12 @@ function scriptWords({ argv: [, script, ...args], execArgv }: Process): string[]
 
 function runnerWords({ runner, name, file }: RunningTest): string[] {
   const esm = "SourceTextModule" in vm ? ["--node-options=--experimental-vm-modules"] : [];
+  const files = file === undefined ? [] : [slashed(path.relative("", file))];
+  // Otherwise jest takes the path for a regular expression.
+  const exact = files.some((one) => /[$()*+?[\]^{|}]/.test(one)) ? ["--runTestsByPath"] : [];
   return [
-    ...(runner === "jest" ? ["npx", ...esm, "jest"] : ["npx", "vitest", "run"]),
-    ...(file === undefined ? [] : [slashed(path.relative("", file))]),
+    ...(runner === "jest" ? ["npx", ...esm, "jest", ...exact] : ["npx", "vitest", "run"]),
+    ...files,
     ...(name === undefined ? [] : ["-t", patternFor(name)]),
   ];
 }

@@ -21,6 +21,12 @@ test("the printed pattern selects the failed test, and holds nothing that a shel
   expect(patternFor(name).source).toMatch(/^\.[\w .é]+$/);
 });
 
+test("jest is told not to take a path with parentheses for a pattern", () => {
+  const commandFor = (file) => replayCommand("a.json", { runner: "jest", file: path.resolve(file) }, LINUX);
+  expect(commandFor("app/(shop)/a.test.js")).toMatch(/ jest --runTestsByPath 'app\/\(shop\)\/a.test.js'$/);
+  expect(commandFor("app/a.test.js")).toMatch(/ jest app\/a.test.js$/);
+});
+
 test("a script is rerun with its options and arguments", () => {
   const script = { argv: ["/bin/node", path.resolve("lock.mjs"), "it's $5"], execArgv: ["--import", "./first.mjs"] };
   expect(replayCommand("my runs/a.json", undefined, { ...LINUX, ...script })).toBe(
