@@ -1,19 +1,28 @@
 import { existsSync } from "node:fs";
+import { availableParallelism, totalmem } from "node:os";
 import path from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
 import { tuneForSimulations } from "./cli/workers/v8-flags.ts";
 import { LongTests } from "./test/support/long-tests.ts";
+import { checkPathOfCheckout, isolateEnvironment, workersFor } from "./test/support/machine.ts";
 
 // The tests run in threads of this process, and most of their time goes to simulations.
 tuneForSimulations();
 
-// Node 20 reads these certificates at each start, for longer than the rest of the start takes. The tests start
-// many processes that talk only to each other. test/package/checkout.ts gives the certificates back to npm.
-process.env["REGISTRY_CA_CERTS"] ??= process.env["NODE_EXTRA_CA_CERTS"] ?? "";
-delete process.env["NODE_EXTRA_CA_CERTS"];
-
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
+checkPathOfCheckout(ROOT);
+
+const SCRIPT = process.env["npm_lifecycle_event"] ?? "";
+/** .ci/run sets this. Other people's CI sets only `CI`. */
+const IS_OUR_CI = Boolean(process.env["CI_STAGE"]);
+const ignored = isolateEnvironment(process.env, IS_OUR_CI || /^test\b/.test(SCRIPT));
+if (ignored.length > 0)
+  console.warn(`The tests run without ${ignored.join(", ")}. To apply such a variable, use "npx vitest run FILE".`);
+
+const WORKERS = workersFor(availableParallelism(), Math.min(totalmem(), process.constrainedMemory() || Infinity));
+/** Vite's ids have slashes. A folder above the checkout may be named dist too. */
+const IN_DIST = new RegExp(`${DIST.replaceAll(path.sep, "/").replace(/[^\w/]/g, ".")}/`, "i");
 
 /**
  * With CI set, and in the npm scripts that build first, an import of the product gets the built module, and Node loads
@@ -22,8 +31,8 @@ const DIST = path.join(ROOT, "dist");
 export const builtModules: Plugin = {
   name: "built-modules",
   enforce: "pre",
-  apply: () => Boolean(process.env["CI"]) || /^test(?!:coverage)\b/.test(process.env["npm_lifecycle_event"] ?? ""),
-  config: () => ({ test: { server: { deps: { external: [/\/dist\//] } } } }),
+  apply: () => Boolean(process.env["CI"]) || /^test(?!:coverage)\b/.test(SCRIPT),
+  config: () => ({ test: { server: { deps: { external: [IN_DIST] } } } }),
   resolveId(source, importer) {
     if (importer === undefined || !/^\..*\.ts$/.test(source)) return undefined;
     const file = path.relative(ROOT, path.resolve(path.dirname(importer), source));
@@ -45,13 +54,18 @@ const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**
 // their own (vitest.interop.config.ts), because they install those peers first.
 export default defineConfig({
   test: {
-    testTimeout: 30_000,
+    // Only ends a test that hangs. It leaves room for slow cores that other programs use too.
+    testTimeout: 120_000,
     // Hooks copy and remove whole directories, while other tests keep the disk busy with syncs.
     hookTimeout: 120_000,
     pool: "threads",
-    reporters: ["default", new LongTests(), ...(process.env["GITHUB_ACTIONS"] ? ["github-actions"] : [])],
+    reporters: [
+      "default",
+      ...(process.env["CI_STAGE"] === "test" ? [new LongTests()] : []),
+      ...(process.env["GITHUB_ACTIONS"] ? ["github-actions"] : []),
+    ],
     // Vitest leaves one to itself, which is half of a machine with two. The projects would inherit this in place of the flag.
-    ...(!process.argv.some((word) => /^--max-?workers\b/i.test(word)) && { maxWorkers: "100%" }),
+    ...(!process.argv.some((word) => /^--max-?workers\b/i.test(word)) && { maxWorkers: WORKERS }),
     coverage: {
       include: ["{check,cli,core,net,real,recipes,scenarios,sim,testing,torture}/**/*.ts"],
       reporter: ["text"],
@@ -76,7 +90,7 @@ export default defineConfig({
       {
         extends: true,
         plugins: [builtModules],
-        test: { name: "slow", include: [SLOW], isolate: false, setupFiles: [LEFT_RUNNING], testTimeout: 120_000 },
+        test: { name: "slow", include: [SLOW], isolate: false, setupFiles: [LEFT_RUNNING] },
       },
     ],
   },

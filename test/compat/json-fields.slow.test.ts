@@ -1,18 +1,14 @@
 /** A program that reads a release's JSON keeps working: fields may be added, and the others keep their types. */
 import fs from "node:fs";
-import path from "node:path";
 import { expect, test } from "vitest";
 import { COMMAND } from "../support/project.ts";
 import { changedFields } from "./fields.ts";
 import { jsonFieldsOf } from "./json-output.ts";
-import { Release } from "./release.ts";
+import { Release, RELEASES } from "./release.ts";
 import type { Surface } from "./surface.ts";
 
 const FILE = "json-fields.json";
-const releases = fs
-  .readdirSync(path.join(import.meta.dirname, "fixtures"))
-  .map((name) => new Release(name))
-  .filter((release) => fs.existsSync(release.path(FILE)));
+const releases = RELEASES.map((name) => new Release(name)).filter((release) => fs.existsSync(release.path(FILE)));
 
 test("every released field of an AdminServer reply or of --json output still exists, with its type", async () => {
   expect(releases).not.toEqual([]);

@@ -10,6 +10,11 @@ import { ADMIN, leaderFirst, shell, Site, threeSites } from "../net/site.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
 import { MemoryDisk } from "../support/memory-disk.ts";
 
+/** The folders in fixtures. A file manager may have left files of its own beside them. */
+export const RELEASES: readonly string[] = fs
+  .readdirSync(path.join(import.meta.dirname, "fixtures"))
+  .filter((name) => /^\d/.test(name));
+
 /** What the servers that wrote the data directories had in their zoo.cfg. */
 export const SETTINGS: readonly string[] = ["dataLogDir=./log", "extendedTypesEnabled=true"];
 

@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { RELEASES } from "./release.ts";
 import type { Surface } from "./surface.ts";
 import { surfaceOf, vocabulary } from "./surface.ts";
 
@@ -13,7 +14,7 @@ const CAMPAIGNS = readdirSync(new URL("../campaigns/", import.meta.url));
 test("every released export, class member, command, flag and key still exists", async () => {
   const current = { ...(await surfaceOf(fileURLToPath(new URL("../..", import.meta.url)))), ...vocabulary() };
   current["npm run"] = [...current["npm run"], ...CAMPAIGNS];
-  const missing = readdirSync(FIXTURES).flatMap((release) => {
+  const missing = RELEASES.flatMap((release) => {
     const released: Surface = JSON.parse(readFileSync(new URL(`${release}/surface.json`, FIXTURES), "utf8"));
     return Object.entries(released).flatMap(([place, names]) =>
       names.filter((name) => !current[place]?.includes(name)).map((name) => `${release}, ${place}: ${name}`),

@@ -3,6 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { ROOT } from "../support/project.ts";
+import { RELEASES } from "./release.ts";
 
 const FIXTURES = path.join(import.meta.dirname, "fixtures");
 const read = (...parts: string[]) => fs.readFileSync(path.join(...parts), "utf8");
@@ -18,12 +19,11 @@ test("the changelog begins with the package's version", () => {
 });
 
 test("the folder of a release is named by its version, and by its date if an earlier release has that version", () => {
-  for (const folder of fs.readdirSync(FIXTURES))
-    expect(folder.replace(/-\d{4}-\d\d-\d\d$/, "")).toBe(versionOf(folder));
+  for (const folder of RELEASES) expect(folder.replace(/-\d{4}-\d\d-\d\d$/, "")).toBe(versionOf(folder));
 });
 
 test("the package's version is not that of a pinned release", () => {
-  const released = fs.readdirSync(FIXTURES).map(versionOf);
+  const released = RELEASES.map(versionOf);
   expect(released).toEqual(expect.arrayContaining(["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"]));
   expect(released).not.toContain(version);
 });

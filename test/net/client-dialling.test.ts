@@ -11,6 +11,7 @@ import type { ConnectOptions } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { connectResponse } from "../support/client-bench.ts";
+import { testWith } from "../support/features.ts";
 import { listen } from "./loopback.ts";
 import { certificate, Site } from "./site.ts";
 
@@ -230,7 +231,7 @@ test("after a refusal, a client stays with its family: an address of the other m
   expect(accepted).toHaveLength(0);
 });
 
-test("the client connects to an IPv6 address that is written in brackets", async () => {
+testWith("IPv6 on loopback")("the client connects to an IPv6 address that is written in brackets", async () => {
   const probe = await startServer({ clientPort: 0, clientPortAddress: "::1", dataDir: path.join(directory, "six") });
   onTestFinished(() => probe.stop());
   await client(`[::1]:${probe.clientPort}`);

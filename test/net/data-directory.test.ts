@@ -166,7 +166,7 @@ testWith("/proc", "a POSIX shell")("a zombie process does not keep a data direct
   const dataDir = fresh();
   fs.mkdirSync(dataDir, { recursive: true });
   // The shell execs `sleep`, which never reaps the shell's child, so that child becomes a zombie.
-  const child = "until grep -q sleep /proc/$$/comm; do :; done";
+  const child = 'while read -r name < /proc/$$/comm && [ "$name" != sleep ]; do :; done';
   const parent = spawn("sh", ["-c", `{ ${child}; } & echo $!; exec sleep 60`], {
     stdio: ["ignore", "pipe", "ignore"],
   });

@@ -1,13 +1,11 @@
 /** `0.0.0.0` listens on both address families, as in Java. Every connection is made over loopback. */
-import os from "node:os";
 import { expect } from "vitest";
 import { freePort } from "../../real/servers/free-port.ts";
-import { found, testWith } from "../support/features.ts";
+import { testWith } from "../support/features.ts";
 import { isOpen } from "./loopback.ts";
 import { eventually, PROMETHEUS, Site } from "./site.ts";
 
-const addresses = Object.values(os.networkInterfaces()).flatMap((all) => all ?? []);
-const test = testWith(addresses.some(({ address }) => address === "::1") || found("IPv6 on loopback", false));
+const test = testWith("IPv6 on loopback");
 
 test.each([
   [{}, true],

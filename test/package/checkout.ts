@@ -16,12 +16,13 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import * as readline from "node:readline";
 import { fileURLToPath } from "node:url";
+import { registryVariables } from "../support/machine.ts";
 
 export const ROOT: string = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Copies the files that are or could be committed: no node_modules and no build output. */
 export function copyOfRepository(): string {
-  const place = temporaryDirectory("checkout");
+  const place = temporaryDirectory("checkout (2)");
   const list = execFileSync("git", ["ls-files", "-z", "--cached", "--others", "--exclude-standard"], { cwd: ROOT });
   for (const file of list.toString().split("\0").filter(Boolean)) {
     // A file that is deleted but not committed is still listed.
@@ -32,7 +33,7 @@ export function copyOfRepository(): string {
 
 /** A project with nothing in it that has `tarball` installed. */
 export function projectWith(tarball: string): string {
-  const place = temporaryDirectory("project");
+  const place = temporaryDirectory("project (2)");
   writeFileSync(path.join(place, "package.json"), JSON.stringify({ name: "consumer", private: true, type: "module" }));
   must(run(place, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts", tarball));
   return place;
@@ -62,8 +63,7 @@ export interface Done {
 export function run(cwd: string, command: string, ...args: readonly string[]): Done {
   // Drops the settings of the npm that runs these tests, which a user's shell would not have.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|VITEST|NODE_ENV)/.test(name)));
-  // vitest.config.ts has set these aside.
-  if (env["REGISTRY_CA_CERTS"]) env["NODE_EXTRA_CA_CERTS"] = env["REGISTRY_CA_CERTS"];
+  Object.assign(env, registryVariables(env));
   const { status, stdout, stderr } = spawnSync(command, args, { cwd, env, encoding: "utf8", timeout: 400_000 });
   return { code: status, stdout, stderr };
 }

@@ -1,12 +1,12 @@
 /**
  * What not every platform or file system has. A test that needs one of these asks for it here, and never for the name
- * of the platform. In CI on Linux with ext4 a missing feature is an error, so that no test is left out there unnoticed.
+ * of the platform. In .ci/run on Linux with ext4 a missing feature is an error, so that no test is left out there unnoticed.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 import type { TestAPI } from "vitest";
 
 const [EXT4, XFS] = [0xef53, 0x58465342];
@@ -38,10 +38,17 @@ const PROBES = {
     fs.chmodSync(directory, 0o750);
     return (fs.statSync(directory).mode & 0o777) === 0o750;
   },
+  /** Many containers have no IPv6. */
+  "IPv6 on loopback": () =>
+    Object.values(os.networkInterfaces())
+      .flat()
+      .some(({ address }) => address === "::1"),
   /** Windows keeps the name of an open file, and its directory. */
   "removal of open files": () => process.platform !== "win32",
   /** `sh` and the POSIX utilities. */
   "a POSIX shell": () => process.platform !== "win32" && execFileSync("sh", ["-c", "echo yes"]).length > 0,
+  /** Slim images have none, and that of BusyBox lacks options. */
+  ps: () => execFileSync("ps", ["-A", "-o", "lstart="], { stdio: "pipe" }).length > 0,
   /** Signals that a process can catch, SIGSTOP, and process groups. */
   "POSIX signals": () => process.platform !== "win32",
 } satisfies Record<string, (directory: string) => boolean>;
@@ -60,10 +67,18 @@ function probe(feature: Feature): boolean {
   }
 }
 
-/** Returns `isThere`. For a feature that only one file needs, and that it probes itself. */
+/** The notes that have been printed, each with its test file. */
+const noted = new Set<string>();
+
+/** Returns `isThere`, and names a missing feature in the output. For a feature that only one file needs, and that it probes itself. */
 export function found(feature: string, isThere: boolean): boolean {
-  if (isThere || !process.env["CI"] || !isLinuxOn(EXT4)) return isThere;
-  throw new Error(`CI on Linux with ext4 must run every test, but this machine lacks: ${feature}`);
+  if (isThere) return true;
+  if (process.env["CI_STAGE"] && isLinuxOn(EXT4))
+    throw new Error(`CI on Linux with ext4 must run every test, but this machine lacks: ${feature}`);
+  const note = `${expect.getState().testPath} ${feature}`;
+  if (!noted.has(note)) console.log(`Some checks of this file are skipped, because this machine lacks: ${feature}`);
+  noted.add(note);
+  return false;
 }
 
 /** For a part of a test. */

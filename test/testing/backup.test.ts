@@ -13,7 +13,8 @@ import { NO_LISTENER } from "../../core/tree/data-tree.ts";
 import { encodeImage } from "../../net/backup/image.ts";
 import type { World } from "../../testing/index.ts";
 import { simulate } from "../../testing/index.ts";
-import { fullTest } from "../support/size.ts";
+import { testWith } from "../support/features.ts";
+import { fullOnly } from "../support/size.ts";
 import { failureOf, ONCE } from "./failure.ts";
 import { buffer } from "node:stream/consumers";
 import { directoryForFile } from "../support/file-directory.ts";
@@ -50,7 +51,9 @@ test("backup: it may be compressed, and a failure has its timeline and page", as
   expect((await failureOf(run)).message).toMatch(/creates \/app.*NODEEXISTS[^]*Run page: /);
 });
 
-fullTest("backup: real servers start from it", () => simulate({ ...ONCE, backup, real: "vivarium" }, addsNode));
+testWith("POSIX signals").each(fullOnly("vivarium"))("backup: real servers of %s start from it", (real) =>
+  simulate({ ...ONCE, backup, real }, addsNode),
+);
 
 test("backup: its ephemeral nodes are left out", async () => {
   const tree = emptyTree(DEFAULT_SERVER_CONFIG);

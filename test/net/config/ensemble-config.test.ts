@@ -6,7 +6,8 @@ import { readConfigFile } from "../../../net/config/file.ts";
 import type { ServeConfig } from "../../../net/config/file.ts";
 import { startErrorOf } from "../start-error.ts";
 
-const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-ensemble-config-")));
+/** The name needs quoting in a shell, whatever the temporary directory is called. */
+const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "vivarium ensemble-config-")));
 let count = 0;
 afterEach(() => fs.rmSync(root, { recursive: true, force: true }));
 
@@ -35,7 +36,8 @@ function complaint(lines: readonly string[], place?: Place): string {
   const { message, exitCode } = startErrorOf(() => readConfigFile(file, { strict: true }));
   expect(exitCode).toBe(2);
   expect(message).not.toContain("\n");
-  return message.replaceAll(path.dirname(file), "PLACE").replaceAll(path.sep, "/");
+  const unescaped = message.replaceAll("'\\''", "'");
+  return unescaped.replaceAll(path.dirname(file), "PLACE").replaceAll(path.sep, "/");
 }
 
 test("server lines, myid, initLimit and syncLimit configure a member of an ensemble", () => {
@@ -129,7 +131,7 @@ test("a missing ensemble setting is named in the error", () => {
   expect(complaint([...LIMITS, "standaloneEnabled=false", THREE[1]!], { myid: "" })).toContain(
     process.platform === "win32"
       ? "; create that file with the text 2"
-      : "; write mkdir -p PLACE/data && echo 2 > PLACE/data/myid",
+      : "; write mkdir -p 'PLACE/data' && echo 2 > 'PLACE/data/myid'",
   );
   expect(complaint([...LIMITS, ...THREE], { myid: "-1" })).toContain("which of the servers 1, 2, 3 this is must be in");
   expect(complaint([...LIMITS, ...THREE], { myid: "two" })).toBe(

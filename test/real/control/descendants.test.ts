@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { ProcessRow } from "../../../real/control/descendants.ts";
 import { Descendants, processTable, readPs } from "../../../real/control/descendants.ts";
+import { has } from "../../support/features.ts";
 
 const row = (pid: number, parent: number, group: number, session: number, started = "early"): ProcessRow => ({
   pid,
@@ -34,7 +35,8 @@ test.each([
 });
 
 test("the process table lists this process, whether read from /proc or from ps", () => {
-  const [own, byPs] = [processTable()!, readPs()].map((table) => table.find(({ pid }) => pid === process.pid));
+  const isOwn = ({ pid }) => pid === process.pid;
+  const own = processTable()!.find(isOwn);
   expect(own).toMatchObject({ parent: process.ppid });
-  expect(byPs).toMatchObject({ parent: process.ppid, group: own!.group });
+  if (has("ps")) expect(readPs().find(isOwn)).toMatchObject({ parent: process.ppid, group: own!.group });
 });

@@ -1,0 +1,54 @@
+/** What a run of the tests takes from the machine, and what it sets itself. vitest.config.ts applies this. */
+
+/** Settings of a server or a client, which a machine that runs ZooKeeper may have. */
+const OF_ZOOKEEPER = /^(ZOO_|ZOOKEEPER_|ZOOCFG|KAFKA_|KRB5)|^((CLIENT_|SERVER_)?JVMFLAGS|ALLOW_ANONYMOUS_LOGIN)$/;
+/** These change how Node connects, or what the processes of a test print. */
+const OF_NODE = /^NODE_(USE_ENV_PROXY|TLS_REJECT_UNAUTHORIZED|DEBUG|NO_WARNINGS|PENDING_DEPRECATION)$|^DEBUG$/;
+/** gRPC and undici would send a simulated process's requests to a proxy that the simulation does not have. */
+const OF_PROXIES = /^(https?|all|grpc|no)_proxy$/i;
+/** VIVARIUM_APACHE only says where Apache's server is installed. */
+const OF_VIVARIUM = /^VIVARIUM_(?!APACHE$)/;
+
+/** Holds the variables with which npm reaches its registry, as JSON. */
+const FOR_NPM = "TEST_REGISTRY_VARIABLES";
+
+/**
+ * Removes the variables that would change a test's result. Those of Vivarium stay unless `isWholeSuite`, so that the
+ * printed command replays a failed test. Returns the names of those of Vivarium that it has removed.
+ */
+export function isolateEnvironment(env: NodeJS.ProcessEnv, isWholeSuite: boolean): string[] {
+  const names = Object.keys(env);
+  // Node 20 reads these certificates at each start, for longer than the rest of the start takes.
+  const forNpm = names.filter((name) => OF_PROXIES.test(name) || name === "NODE_EXTRA_CA_CERTS");
+  env[FOR_NPM] ??= JSON.stringify(Object.fromEntries(forNpm.map((name) => [name, env[name]])));
+  const foreign = names.filter((name) => OF_ZOOKEEPER.test(name) || OF_NODE.test(name));
+  const own = isWholeSuite ? names.filter((name) => OF_VIVARIUM.test(name)) : [];
+  for (const name of [...forNpm, ...foreign, ...own]) delete env[name];
+  env["NODE_ENV"] = "test";
+  return own;
+}
+
+/** What {@link isolateEnvironment} has removed, and a test that runs npm needs. */
+export function registryVariables(env: NodeJS.ProcessEnv): Record<string, string> {
+  return JSON.parse(env[FOR_NPM] ?? "{}");
+}
+
+/**
+ * Each thread compiles all code again and claims one of the 31 blocks of free-port.ts, so more gain little. A container
+ * may also report the cores of its host, but get the time of one or two.
+ */
+const WORKERS_MAX = 4;
+const BYTES_PER_WORKER = 2 ** 30;
+
+export function workersFor(cores: number, memoryBytes: number): number {
+  return Math.max(1, Math.min(cores, WORKERS_MAX, Math.floor(memoryBytes / BYTES_PER_WORKER)));
+}
+
+/** vitest takes paths for URLs. Every test file would fail with an error that does not name this cause. */
+export function checkPathOfCheckout(root: string): void {
+  const character = /[#%?]/.exec(root)?.[0];
+  if (character === undefined) return;
+  throw new Error(
+    `vitest cannot run in ${root}, because the path has a "${character}". Use a clone whose path has no #, % or ?.`,
+  );
+}
