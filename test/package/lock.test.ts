@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 interface Locked {
   readonly version?: string;
   readonly integrity?: string;
+  readonly peer?: boolean;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
@@ -18,6 +19,10 @@ test("every locked package has a version and a checksum", () => {
     ([name, { version, integrity }]) => name !== "" && (version === undefined || integrity === undefined),
   );
   expect(wanting.map(([name]) => name)).toEqual([]);
+});
+
+test("no package is locked only as a peer, which .npmrc would omit", () => {
+  expect(Object.keys(packages).filter((name) => packages[name].peer)).toEqual([]);
 });
 
 test("package-lock.json has the optional packages of every platform, not only the one that wrote it", () => {

@@ -2,7 +2,7 @@
  * A new user's first steps, and the package as it is installed: from a fresh copy of the repository to a server with a
  * shell, and on to a project that installs the packed tarball.
  */
-import { existsSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -23,7 +23,10 @@ let packed: Packed;
 
 beforeAll(() => {
   checkout = copyOfRepository();
-  installed = must(run(checkout, "npm", "ci", "--prefer-offline"));
+  // .ci/run has just built from nothing, so there this build is incremental.
+  if (process.env["CI_STAGE"] && sized(true, false))
+    cpSync(path.join(ROOT, "dist"), path.join(checkout, "dist"), { recursive: true });
+  installed = must(run(checkout, "env", "NODE_ENV=production", "npm", "ci", "--prefer-offline"));
   const listing = must(run(checkout, "npm", "pack", "--json", "--ignore-scripts")).stdout;
   const answer = JSON.parse(listing) as readonly Packed[] | Readonly<Record<string, Packed>>;
   // npm 12 names the packages.
@@ -39,7 +42,7 @@ afterAll(() => {
   for (const place of [checkout, project]) if (place !== "") rmSync(place, { recursive: true, force: true });
 });
 
-test("npm ci builds, with no warning that the package causes", () => {
+test("npm ci builds, also with NODE_ENV=production, with no warning that the package causes", () => {
   const warnings = `${installed.stdout}\n${installed.stderr}`
     .split("\n")
     .filter((line) => /warn|deprecated|vulnerab/i.test(line))
@@ -62,9 +65,9 @@ test("npm start runs an ensemble with its data in the printed directory, and npx
   }
 });
 
-test("npx vivarium also works after a build that writes the command anew", () => {
+test("npm start builds a missing command, and npx vivarium then works", { timeout: 400_000 }, () => {
   rmSync(path.join(checkout, sized("dist/cli", "dist")), { recursive: true });
-  must(run(checkout, "npm", "run", "build"));
+  expect(must(run(checkout, "npm", "start", "--ignore-scripts", "--", "--help")).stdout).toContain("vivarium ensemble");
   expect(must(run(checkout, "npx", "vivarium", "--version")).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
 
@@ -91,7 +94,7 @@ test("the npm package contains the built code and the docs, and no tests", () =>
   const paths = packed.files.map((file) => file.path);
   const expected =
     /^(dist\/(?!test\/|api\/).*(\.[cm]?js|\.d\.[cm]?ts)|(dist\/viewer\/assets|docs|deploy|examples)\/.*|(README|CHANGELOG|SECURITY)\.md|LICENSE|package\.json)$/;
-  expect(paths.filter((file) => !expected.test(file))).toEqual(["dist/scenario.schema.json"]);
+  expect(paths.filter((file) => !expected.test(file))).toEqual(["dist/scenario.schema.json", "packaging/start.mjs"]);
   expect(paths.filter((file) => /(^|\/)tests?\/|\.test\./i.test(file) && !file.startsWith("examples/"))).toEqual([]);
   // Each comes from a source that exists.
   const sourceOf = (file: string): string => file.replace(/^dist\//, "").replace(/(?:\.d)?\.c?[jt]s$/, "");
@@ -147,13 +150,13 @@ test("one at a time", () =>
   }), 180_000);
 `;
 
-test("a naive lock fails with a timeline, and Vivarium's mutex passes 200 runs", { timeout: 180_000 }, () => {
+test("a naive lock fails with a timeline, and Vivarium's mutex passes", { timeout: 180_000 }, () => {
   writeFileSync(path.join(project, "lock.test.js"), NAIVE);
   const naive = run(project, "npx", "vitest", "run", "lock.test.js");
   expect(naive.code).toBe(1);
   expect(naive.stdout + naive.stderr).toContain("To replay");
   const ours = NAIVE.replace("import {", 'import { Mutex } from "vivarium/recipes";\nimport {')
-    .replace("runs: 1000", "runs: 200")
+    .replace("runs: 1000", `runs: ${sized(20, 200)}`)
     .replace(/^.*while.*\n/m, "")
     .replace("lock.run(() => sleep(200))", 'new Mutex(zk, "/lock").run(() => lock.run(() => sleep(200)))')
     .replace("zk.close();\n      }", "zk.close();\n      }, { restartAfter: 100 }");
@@ -191,7 +194,7 @@ test("the client's entry point loads no server code, and is small", () => {
 });
 
 test("publint reports no problem", () => {
-  expect(must(run(checkout, "npx", "publint", "--strict")).stdout).toContain("All good!");
+  expect(must(run(checkout, "npx", "publint", "--strict", packed.filename)).stdout).toContain("All good!");
 });
 
 test("attw finds the types of every entry point, in every mode of resolution", () => {
