@@ -8,6 +8,7 @@ import { afterAll, expect, test } from "vitest";
 import { ROOT } from "../support/project.ts";
 import { OPERATION_NAMES } from "./differential/generate.ts";
 import type { Campaign } from "./runner.ts";
+import { sample } from "../support/size.ts";
 
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-empty-runs-"));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
@@ -110,7 +111,13 @@ const SHELL: typeof NODE = [
   ["bench/server/million.sh 0", 2, 'NODES must be a whole number, 1 or more, not "0"'],
 ];
 
-test.each([...NODE, ...(process.platform === "linux" ? SHELL : [])])("commands: %s fails", (line, code, reason) => {
-  const { status, stderr } = run(line);
-  expect({ status, reason: stderr.split("\n")[0] }).toEqual({ status: code, reason: expect.stringContaining(reason) });
-});
+test.each(sample([...NODE, ...(process.platform === "linux" ? SHELL : [])], 4))(
+  "commands: %s fails",
+  (line, code, reason) => {
+    const { status, stderr } = run(line);
+    expect({ status, reason: stderr.split("\n")[0] }).toEqual({
+      status: code,
+      reason: expect.stringContaining(reason),
+    });
+  },
+);

@@ -12,6 +12,7 @@ import { connect } from "../../net/client.ts";
 import { Process } from "../interop/support/processes.ts";
 import { until } from "../support/until.ts";
 import { COMMAND } from "../support/project.ts";
+import { fullTest } from "../support/size.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-ensemble-"));
 let count = 0;
@@ -135,7 +136,7 @@ test("vivarium ensemble --restart restarts a server that dies", async () => {
   expect(await run.ended).toBe(0);
 });
 
-test("stopping a server that still waits for its port does not stop the others", async () => {
+fullTest("stopping a server that still waits for its port does not stop the others", async () => {
   const dataDir = fresh();
   const run = start("--base-port", "0", "--data-dir", dataDir, "--restart", "--set", "electionPortBindRetry=0");
   await run.listening();
@@ -160,7 +161,7 @@ test("stopping a server that still waits for its port does not stop the others",
   expect([await run.ended, run.err]).toEqual([0, ""]);
 });
 
-test("vivarium ensemble keeps running when its output is no longer read", async () => {
+fullTest("vivarium ensemble keeps running when its output is no longer read", async () => {
   const run = start("--base-port", "0", "--data-dir", fresh());
   const hosts = await run.listening();
   run.child.stdout!.destroy();

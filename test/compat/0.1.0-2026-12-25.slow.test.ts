@@ -3,6 +3,7 @@ import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import { eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { Release, startAll } from "./release.ts";
+import { fullTest } from "../support/size.ts";
 
 const release = new Release("0.1.0-2026-12-25");
 
@@ -51,7 +52,7 @@ test("a failure file from 0.1.0 of 2026-12-25 keeps every field, and still viola
   release.expectFailureReplays("failed-campaign/commit-without-quorum-seed-1.json", "Q1");
 });
 
-test("a simulation campaign's report from 0.1.0 of 2026-12-25 keeps every field when merged", () => {
+fullTest("a simulation campaign's report from 0.1.0 of 2026-12-25 keeps every field when merged", () => {
   release.expectReportMerges();
 });
 

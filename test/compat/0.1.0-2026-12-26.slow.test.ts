@@ -3,6 +3,7 @@ import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import { eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
+import { fullOnly, fullTest, sample } from "../support/size.ts";
 
 const release = new Release("0.1.0-2026-12-26");
 
@@ -73,7 +74,7 @@ describe("an ensemble's data directories written by 0.1.0 of 2026-12-26", () => 
   });
 });
 
-test.each(["standalone", "member-1", "member-after-snap", "reconfigured-1"])(
+test.each(sample(["standalone", "member-1", "member-after-snap", "reconfigured-1"]))(
   "data verify accepts the data directory %s written by 0.1.0 of 2026-12-26",
   (name) => release.expectVerifies(name),
 );
@@ -84,20 +85,24 @@ test("a backup taken by 0.1.0 of 2026-12-26 can still be restored", async () => 
 });
 
 test.each([
-  ["saved-run.json", "../0.1.0/lock.mjs", { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
+  ...fullOnly([
+    "saved-run.json",
+    "../0.1.0/lock.mjs",
+    { property: "one at a time: the lock", at: expect.closeTo(1132, -1) },
+  ]),
   ["saved-values.json", "jobs.mjs", { property: "no duplicates", what: '4 nodes for {"name":"a","jobs":3}' }],
 ])("the run %s saved by 0.1.0 of 2026-12-26 still fails the same way", (file, program, violation) => {
   expect(release.replayRun(file, program)).toMatchObject({ seed: 1, violation });
 });
 
-test.each([
+fullTest.each([
   ["failed-campaign/commit-without-quorum-seed-1.json", "Q1"],
   ["ack-before-sync-standalone-seed-1.shrunk.json", "D2"],
 ])("the old failure file %s is read with every field, and still violates invariant %s", (file, invariant) => {
   release.expectFailureReplays(file, invariant);
 });
 
-test("a simulation campaign's report from 0.1.0 of 2026-12-26 keeps every field when merged", () => {
+fullTest("a simulation campaign's report from 0.1.0 of 2026-12-26 keeps every field when merged", () => {
   release.expectReportMerges();
 });
 

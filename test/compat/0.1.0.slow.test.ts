@@ -7,6 +7,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { connect, startServer } from "../../net/index.ts";
 import { readScenario, writeScenario } from "../../sim/index.ts";
 import { runNode } from "../support/launch.ts";
+import { sample } from "../support/size.ts";
 
 const FIXTURES = fileURLToPath(new URL("fixtures/0.1.0", import.meta.url));
 const VIVARIUM = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
@@ -39,7 +40,7 @@ test("a data directory from an earlier release opens with every znode's data, st
   expect(JSON.parse(json)).toEqual(JSON.parse(read("tree.json")));
 });
 
-test.each(["scenario.json", "drawn-scenario.json"])(
+test.each(sample(["scenario.json", "drawn-scenario.json"]))(
   "the scenario %s from 0.1.0 is rewritten with every field, and replays",
   (file) => {
     expect(JSON.parse(writeScenario(readScenario(read(file))))).toMatchObject(JSON.parse(read(file)));
@@ -62,10 +63,12 @@ test("a failing run saved by release 0.1.0 replays with the same failure", () =>
   expect(JSON.parse(stdout)).toMatchObject({ seed: 1, violation });
 });
 
-test.each([
-  ["campaign", 0],
-  ["failed-campaign", 1],
-])("the old report in %s keeps every field through a merge", (name, code) => {
+test.each(
+  sample([
+    ["campaign", 0],
+    ["failed-campaign", 1],
+  ]),
+)("the old report in %s keeps every field through a merge", (name, code) => {
   const { status, stderr } = node([VIVARIUM, "explore", "merge", name, "--out", `${name}-merged`]);
   expect({ status, stderr }).toEqual({ status: code, stderr: "" });
   expect(JSON.parse(read(`${name}-merged/report.json`))).toMatchObject(JSON.parse(read(`${name}/report.json`)));

@@ -14,6 +14,7 @@ import { findKept } from "../../net/data/kept.ts";
 import { eventually, leaderFirst, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 
 const release = new Release("0.2.0");
 
@@ -147,7 +148,7 @@ describe("the file ownMembers written by 0.2.0", () => {
   });
 });
 
-test.each(["standalone", "member-1", "member-with-set-aside", "clone"])(
+fullTest.each(["standalone", "member-1", "member-with-set-aside", "clone"])(
   "data verify accepts the data directory %s written by 0.2.0",
   (name) => release.expectVerifies(name),
 );
@@ -158,21 +159,23 @@ test("a backup taken by 0.2.0 can still be restored", async () => {
 });
 
 test.each([
-  ["saved-run.json", "../0.1.0/lock.mjs", 1, { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
-  ["saved-values.json", "../0.1.0-2026-12-26/jobs.mjs", 1, { what: '4 nodes for {"name":"a","jobs":3}' }],
-  ["saved-period.json", "late.mjs", 6, { what: "the job was created twice" }],
+  ...fullOnly(
+    ["saved-run.json", "../0.1.0/lock.mjs", 1, { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
+    ["saved-values.json", "../0.1.0-2026-12-26/jobs.mjs", 1, { what: '4 nodes for {"name":"a","jobs":3}' }],
+    ["saved-period.json", "late.mjs", 6, { what: "the job was created twice" }],
+  ),
   ["saved-network-4.json", "network.mjs", 1, { what: "SYN sent again, failover delayed" }],
   ["saved-network-5.json", "network.mjs", 1, { what: "SYN sent again, failover at once" }],
 ])("the saved run %s of 0.2.0 still fails the same way", (file, program, seed, violation) => {
   expect(release.replayRun(file, program)).toMatchObject({ seed, violation });
 });
 
-test.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
+fullTest.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
   "the failure file %s of 0.2.0 is read with every field, and still violates its invariant",
   (file) => release.expectFailureReplays(file, "Q1"),
 );
 
-test("a simulation campaign's report from 0.2.0 keeps every field when merged", () => {
+fullTest("a simulation campaign's report from 0.2.0 keeps every field when merged", () => {
   release.expectReportMerges();
 });
 

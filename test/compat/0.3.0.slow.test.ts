@@ -12,6 +12,7 @@ import { runJob } from "../support/disk-jobs.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
 import { changedFields, fieldsOf } from "./fields.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
+import { fullTest } from "../support/size.ts";
 
 const release = new Release("0.3.0");
 
@@ -160,7 +161,7 @@ describe.each(Object.entries(KEPT))("the kept files of 0.3.0 in %s", (name, { ke
   });
 });
 
-test.each(["standalone", "member-1", "member-with-kept", "member-repaired"])(
+fullTest.each(["standalone", "member-1", "member-with-kept", "member-repaired"])(
   "data verify accepts the data directory %s written by 0.3.0",
   (name) => release.expectVerifies(name),
 );
@@ -170,7 +171,7 @@ test("a backup taken by 0.3.0 can still be restored", async () => {
   await eventually(() => release.expectTree(site, "standalone.json"));
 });
 
-test.each([
+fullTest.each([
   ["saved-run.json", "../0.1.0/lock.mjs", 1, { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
   ["saved-values.json", "../0.1.0-2026-12-26/jobs.mjs", 1, { what: '4 nodes for {"name":"a","jobs":3}' }],
   ["saved-tuple.json", "tuple.mjs", 1, { what: '4 nodes for [["a",3]]' }],
@@ -197,16 +198,19 @@ test("simulate and world.process accept every option of 0.3.0, and the Summary k
   expect(changedFields(release.read("summary-fields.json"), current)).toEqual([]);
 });
 
-test.each(["scenario.json", "procedure.json"])("the scenario %s of 0.3.0 keeps every field, and replays", (file) => {
-  release.expectScenarioReplays(file);
-});
+fullTest.each(["scenario.json", "procedure.json"])(
+  "the scenario %s of 0.3.0 keeps every field, and replays",
+  (file) => {
+    release.expectScenarioReplays(file);
+  },
+);
 
-test.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
+fullTest.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
   "the failure file %s of 0.3.0 is read with every field, and still violates its invariant",
   (file) => release.expectFailureReplays(file, "Q1"),
 );
 
-test("a simulation campaign's report from 0.3.0 keeps every field when merged", () => {
+fullTest("a simulation campaign's report from 0.3.0 keeps every field when merged", () => {
   release.expectReportMerges();
 });
 

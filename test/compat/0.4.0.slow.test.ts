@@ -10,6 +10,7 @@ import { runNode } from "../support/launch.ts";
 import { SimStorage } from "../support/sim-storage.ts";
 import { configWith } from "../support/storage-history.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
+import { fullTest } from "../support/size.ts";
 
 const release = new Release("0.4.0");
 
@@ -48,7 +49,7 @@ describe("a member that 0.4.0 left with the file nextIdentity", () => {
   });
 });
 
-test.each(["standalone", "member-1"])("data verify accepts the data directory %s written by 0.4.0", (name) =>
+fullTest.each(["standalone", "member-1"])("data verify accepts the data directory %s written by 0.4.0", (name) =>
   release.expectVerifies(name),
 );
 
@@ -57,7 +58,7 @@ test("a backup taken by 0.4.0 can still be restored", async () => {
   await eventually(() => release.expectTree(site, "standalone.json"));
 });
 
-test.each([
+fullTest.each([
   ["saved-run.json", "../0.1.0/lock.mjs", 1, { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
   ["saved-clock.json", "clock.mjs", 1, { what: "3 newer nodes for 2 jobs of a" }],
   ["saved-commands.json", "../0.3.0/commands.mjs", 1, { what: "3 nodes for add 41, add 0" }],
@@ -72,16 +73,16 @@ test("forAll accepts every parameter of fast-check that it took in 0.4.0", () =>
   expect(JSON.parse(stdout.trim().split("\n").at(-1)!)).toEqual({ first: [100, "example"], runs: [3, 2] });
 });
 
-test("a scenario of 0.4.0 with late events and a library client's options keeps every field, and replays", () => {
+fullTest("a scenario of 0.4.0 with late events and a library client's options keeps every field, and replays", () => {
   release.expectScenarioReplays("scenario.json");
 });
 
-test.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
+fullTest.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
   "the failure file %s of 0.4.0 is read with its subjects, and still violates its invariant",
   (file) => release.expectFailureReplays(file, "Q1"),
 );
 
-test("a simulation campaign's report from 0.4.0 keeps every field when merged", () => {
+fullTest("a simulation campaign's report from 0.4.0 keeps every field when merged", () => {
   release.expectReportMerges();
 });
 

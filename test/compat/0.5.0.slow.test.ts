@@ -7,6 +7,7 @@ import { runJob } from "../support/disk-jobs.ts";
 import { runVivarium } from "../support/launch.ts";
 import { fieldsOf } from "./fields.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
+import { fullTest, sample } from "../support/size.ts";
 
 const release = new Release("0.5.0");
 
@@ -58,7 +59,7 @@ describe("a member that 0.5.0 left waiting for a choice between two histories", 
   });
 });
 
-test.each(["standalone", "member-1"])("data verify accepts the data directory %s written by 0.5.0", (name) =>
+fullTest.each(["standalone", "member-1"])("data verify accepts the data directory %s written by 0.5.0", (name) =>
   release.expectVerifies(name),
 );
 
@@ -74,7 +75,7 @@ test("a server does not start from a seed in which 0.5.0 was killed, until the s
   await release.expectTree(await site.start(), "standalone.json");
 });
 
-test.each(["export.jsonl", "live-export.jsonl"])(
+test.each(sample(["export.jsonl", "live-export.jsonl"]))(
   "%s of 0.5.0 is imported with its data, ACLs and modes",
   async (file) => {
     const site = await new Site(...SETTINGS).start();
@@ -91,18 +92,18 @@ test("an export of the data of 0.5.0 has every field that 0.5.0 wrote", () => {
   expect(fieldsOf(linesOf(stdout))).toMatchObject(fieldsOf(linesOf(release.read("export.jsonl"))));
 });
 
-test("a saved run of 0.5.0 still fails the same way", () => {
+fullTest("a saved run of 0.5.0 still fails the same way", () => {
   expect(release.replayRun("saved-run.json", "../0.1.0/lock.mjs")).toMatchObject({
     seed: 1,
     violation: { property: "one at a time: the lock", at: expect.closeTo(1132, -1) },
   });
 });
 
-test.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
+fullTest.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
   "the failure file %s of 0.5.0 is read with every field, and still violates its invariant",
   (file) => release.expectFailureReplays(file, "Q1"),
 );
 
-test("a simulation campaign's report from 0.5.0 keeps every field when merged", () => {
+fullTest("a simulation campaign's report from 0.5.0 keeps every field when merged", () => {
   release.expectReportMerges();
 });

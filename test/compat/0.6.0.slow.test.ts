@@ -4,6 +4,7 @@ import { readScenario } from "../../sim/index.ts";
 import { eventually, shell } from "../net/site.ts";
 import { runVivarium } from "../support/launch.ts";
 import { linesOf, Release } from "./release.ts";
+import { fullTest } from "../support/size.ts";
 
 const release = new Release("0.6.0");
 
@@ -14,7 +15,7 @@ test("a standalone server's data directory written by 0.6.0 still opens, with al
 test("members' data directories written by 0.6.0 still open without a repair, with all their znodes", () =>
   release.expectMembersOpen());
 
-test.each(["standalone", "member-1"])("data verify accepts the data directory %s written by 0.6.0", (name) =>
+fullTest.each(["standalone", "member-1"])("data verify accepts the data directory %s written by 0.6.0", (name) =>
   release.expectVerifies(name),
 );
 
@@ -23,7 +24,7 @@ test("a backup saved by 0.6.0 can still be restored", async () => {
   await eventually(() => release.expectTree(site, "standalone.json"));
 });
 
-test.each(["export.jsonl", "live-export.jsonl"])(
+fullTest.each(["export.jsonl", "live-export.jsonl"])(
   "%s of 0.6.0 is imported with its data, ACLs, modes, counters and versions",
   (file) => release.expectImports(file),
 );
@@ -88,28 +89,28 @@ test("the journal of an import that 0.6.0 finished tells jobs consumed before it
   expect((await jobs()).toSorted(), output).toEqual([...NEWER, "old 0", "old 1", "old 2", "old 4", "old 5"]);
 });
 
-test("a scenario with repetitions and a lossy link is read as 0.6.0 saved it, and passes", () => {
+fullTest("a scenario with repetitions and a lossy link is read as 0.6.0 saved it, and passes", () => {
   expect(readScenario(release.read("scenario-with-repeats.json"))).toEqual(readScenario(release.read("scenario.json")));
   release.expectScenarioReplays("scenario.json");
 });
 
-test("the example outages of 0.6.0 still meet their expectations", () => {
+fullTest("the example outages of 0.6.0 still meet their expectations", () => {
   const { stdout } = runVivarium(["replay", release.path("outages"), "--json"]);
   expect(JSON.parse(stdout)).toMatchObject({ passed: 3, failed: 0, errors: 0 });
 });
 
-test("a saved run of 0.6.0 still fails the same way", () => {
+fullTest("a saved run of 0.6.0 still fails the same way", () => {
   expect(release.replayRun("saved-run.json", "../0.1.0/lock.mjs")).toMatchObject({
     seed: 1,
     violation: { property: "one at a time: the lock", at: expect.closeTo(1132, -1) },
   });
 });
 
-test.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
+fullTest.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
   "the failure file %s of 0.6.0 is read with every field, and still violates its invariant",
   (file) => release.expectFailureReplays(file, "Q1"),
 );
 
-test("a simulation campaign's report from 0.6.0 keeps every field when merged", () => {
+fullTest("a simulation campaign's report from 0.6.0 keeps every field when merged", () => {
   release.expectReportMerges();
 });

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { eventually, shell } from "../net/site.ts";
 import { runVivarium } from "../support/launch.ts";
 import { linesOf, Release } from "./release.ts";
+import { sample } from "../support/size.ts";
 
 const release = new Release("0.7.0");
 
@@ -62,7 +63,7 @@ test("a saved run of 0.7.0 still fails the same way", () => {
   });
 });
 
-test.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(
+test.each(sample(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"]))(
   "the failure file %s of 0.7.0 is read with every field, and still violates its invariant",
   (file) => release.expectFailureReplays(file, "Q1"),
 );

@@ -24,8 +24,11 @@ import { parseConfig } from "../../net/config/file.ts";
 import { COMMAND, projectFiles, ROOT } from "../support/project.ts";
 import type { Block } from "./blocks.ts";
 import { blocksOf, exchangesOf, writeFileOf } from "./blocks.ts";
+import { fullTest } from "../support/size.ts";
 
 const PAGES = projectFiles().filter((file) => /^(README|docs\/.*)\.md$/.test(file));
+/** Their examples search many seeds. Other pages have each kind of block that these have. */
+const LONG_PAGES = ["simulator", "tutorial", "fast-check", "scenarios", "torture"].map((name) => `docs/${name}.md`);
 const blocksIn = (page: string): Block[] => blocksOf(readFileSync(path.join(ROOT, page), "utf8"));
 const SCRIPTS = (
   JSON.parse(readFileSync(path.join(ROOT, "package.json"), "utf8")) as {
@@ -62,7 +65,9 @@ for (const page of PAGES) {
       };
     });
     for (const block of runnable) {
-      test(`line ${block.line}: ${block.language} works`, () => check(block, blocks[blocks.indexOf(block) + 1]));
+      (LONG_PAGES.includes(page) ? fullTest : test)(`line ${block.line}: ${block.language} works`, () =>
+        check(block, blocks[blocks.indexOf(block) + 1]),
+      );
     }
   });
 }

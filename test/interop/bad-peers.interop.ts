@@ -188,7 +188,7 @@ const EPOCHS = [
   { what: "acceptedEpoch is from the future", file: "acceptedEpoch", content: "999", serves: true },
 ] as const;
 
-test.each(sample(EPOCHS))(
+fullTest.each(sample(EPOCHS))(
   "a member rejoins or exits if its $what",
   { timeout: 120_000 },
   async ({ file, content, serves }) => {

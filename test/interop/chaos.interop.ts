@@ -7,10 +7,10 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { COMMAND, ROOT } from "../support/project.ts";
 import { removeDirectory, run, temporaryDirectory } from "./support/processes.ts";
-import { fullOnly, fullTest } from "../support/size.ts";
+import { fullOnly, fullTest, sample, sized } from "../support/size.ts";
 
 /** Also the repeats of a failure. Five seeds have each long fault once. */
-const RUNS = Number(process.env["CHAOS_RUNS"] ?? 5);
+const RUNS = Number(process.env["CHAOS_RUNS"] ?? sized(3, 5));
 const timeout = 600_000;
 const JARS = ["zookeeper", "curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-nop"];
 const directory = temporaryDirectory("chaos");
@@ -133,7 +133,7 @@ fullTest.concurrent(
   },
 );
 
-test.concurrent.each(["QueueExample", "LockExample"])(
+test.concurrent.each(sample(["QueueExample", "LockExample"]))(
   "%s passes chaos that drops a protected create and its retry",
   async (name) => {
     const fault = { kind: "cut", from: "client1", to: "servers", how: "reset" };

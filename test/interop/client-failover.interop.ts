@@ -68,7 +68,11 @@ async function start(kind: ServerKind) {
   return { ensemble, open, leader: await ensemble.awaitLeader(LIMIT_MS) };
 }
 
-testWith(hasAddresses, "POSIX signals")("none of 100 clients loses its session when a follower hangs", async () => {
+testWith(
+  hasAddresses,
+  "POSIX signals",
+  sized(false, true),
+)("none of 100 clients loses its session when a follower hangs", async () => {
   const { ensemble, open, leader } = await start("vivarium");
   const options = { tls: credentials("client"), sessionTimeout: sized(15_000, 30_000) };
   const clients = [];

@@ -133,7 +133,7 @@ fullTest("our read-write lock and semaphore exclude Curator's", { timeout: TIMEO
   }),
 );
 
-test("our LeaderLatch and Curator's never lead at once", { timeout: TIMEOUT }, async () => {
+fullTest("our LeaderLatch and Curator's never lead at once", { timeout: TIMEOUT }, async () => {
   const sessions = new Sessions((carried) => connect(ensemble.connectString, { sessionTimeout: 10_000, ...carried }));
   await rounds(() =>
     exclusive(
@@ -149,7 +149,7 @@ test("our LeaderLatch and Curator's never lead at once", { timeout: TIMEOUT }, a
   await sessions.close();
 });
 
-test("our queue and Curator's can take each other's elements", { timeout: TIMEOUT }, async () => {
+fullTest("our queue and Curator's can take each other's elements", { timeout: TIMEOUT }, async () => {
   const queue = new Queue(zk, "/queue");
   const offered: string[] = [];
   const taken: string[] = [];

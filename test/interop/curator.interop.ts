@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ROOT } from "../support/project.ts";
-import { sized } from "../support/size.ts";
+import { fullTest, sized } from "../support/size.ts";
 import { ServerFixture } from "./support/fixture.ts";
 import { compileJava, runJava } from "./support/java.ts";
 import { run } from "./support/processes.ts";
@@ -30,13 +30,17 @@ test("Curator's recipes work against Vivarium's server", async () => {
   expect(code, output).toBe(0);
 });
 
-test("bench:recipes: both sides finish, and only their own requests are counted", async () => {
-  const only = sized(["--only", "tree-cache-changes"], []);
-  const args = ["bench/recipes/main.ts", ...only, ..."--sizes 10 --sessions 2 --warm-up 0 --seconds 0".split(" ")];
-  const { code, output } = await run(process.execPath, ["--import", "tsx", ...args], { cwd: ROOT, timeout: 240_000 });
-  expect(code, output).toBe(0);
-  expect(output).not.toContain("not finished");
-  expect(output).toMatch(/^tree-cache-changes +vivarium +10 +\d+ /m);
-  // Two caches read 11 nodes each. With the writer's requests there would be 33 or more.
-  expect(output).toMatch(/^tree-cache-changes +curator +10 +2\d /m);
-}, 250_000);
+fullTest(
+  "bench:recipes: both sides finish, and only their own requests are counted",
+  async () => {
+    const only = sized(["--only", "tree-cache-changes"], []);
+    const args = ["bench/recipes/main.ts", ...only, ..."--sizes 10 --sessions 2 --warm-up 0 --seconds 0".split(" ")];
+    const { code, output } = await run(process.execPath, ["--import", "tsx", ...args], { cwd: ROOT, timeout: 240_000 });
+    expect(code, output).toBe(0);
+    expect(output).not.toContain("not finished");
+    expect(output).toMatch(/^tree-cache-changes +vivarium +10 +\d+ /m);
+    // Two caches read 11 nodes each. With the writer's requests there would be 33 or more.
+    expect(output).toMatch(/^tree-cache-changes +curator +10 +2\d /m);
+  },
+  250_000,
+);

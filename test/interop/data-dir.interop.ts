@@ -12,7 +12,7 @@ import { until } from "../support/until.ts";
 import { temporaryDirectory } from "./support/processes.ts";
 import { dumpTree, RawClient, type Session } from "./support/raw-client.ts";
 import { classPathWith, type RunningServer, type ServerKind, serverUnderTest, startServer } from "./support/servers.ts";
-import { fullOnly, fullTest } from "../support/size.ts";
+import { fullOnly, fullTest, sample } from "../support/size.ts";
 
 const OURS = serverUnderTest();
 const COMPRESSIONS = ["none", ...fullOnly("gz", "snappy")] as const;
@@ -182,39 +182,38 @@ async function expectEqual(
 }
 
 describe.each(COMPRESSIONS)("with snapshot compression %s", (compression) => {
-  test.each([
-    { writer: "apache", reader: OURS },
-    { writer: OURS, reader: "apache" },
-  ] as const)(
-    "$reader opens and extends $writer's data directory, and $writer opens it again",
-    async ({ writer, reader }) => {
-      const first = await start(writer, temporaryDirectory("data"), compression);
-      const sessions = await populate(first.port);
-      const written = await dump(first);
-      expect(written.size).toBeGreaterThan(35);
-      await first.kill();
+  test.each(
+    sample([
+      { writer: "apache", reader: OURS },
+      { writer: OURS, reader: "apache" },
+    ] as const),
+  )("$reader opens and extends $writer's data directory, and $writer opens it again", async ({ writer, reader }) => {
+    const first = await start(writer, temporaryDirectory("data"), compression);
+    const sessions = await populate(first.port);
+    const written = await dump(first);
+    expect(written.size).toBeGreaterThan(35);
+    await first.kill();
 
-      await expectEqual(written, writer, first.dataDir, compression, writer);
-      await expectEqual(written, reader, first.dataDir, compression, writer);
+    await expectEqual(written, writer, first.dataDir, compression, writer);
+    await expectEqual(written, reader, first.dataDir, compression, writer);
 
-      const second = await start(reader, copyOf(first.dataDir), compression);
-      await goOn(second.port, sessions);
-      const continued = await dump(second);
-      expect(continued.has("/ephemeral")).toBe(false);
-      expect(continued.has("/mine")).toBe(true);
-      await second.kill();
-      await expectEqual(continued, reader, second.dataDir, compression, reader);
-      await expectEqual(continued, writer, second.dataDir, compression, reader);
-      // From the log alone, where the snapshots allow it.
-      const logs = copyOf(second.dataDir);
-      const snapshots = readdirSync(join(logs, "version-2")).filter(
-        (name) => name.startsWith("snapshot.") && !name.endsWith(".tmp"),
-      );
-      snapshots.sort((a, b) => zxidOf(b) - zxidOf(a));
-      for (const newest of snapshots.slice(0, 1)) rmSync(join(logs, "version-2", newest));
-      if (snapshots.length > 1) await expectEqual(continued, writer, logs, compression, writer);
-    },
-  );
+    const second = await start(reader, copyOf(first.dataDir), compression);
+    await goOn(second.port, sessions);
+    const continued = await dump(second);
+    expect(continued.has("/ephemeral")).toBe(false);
+    expect(continued.has("/mine")).toBe(true);
+    await second.kill();
+    await expectEqual(continued, reader, second.dataDir, compression, reader);
+    await expectEqual(continued, writer, second.dataDir, compression, reader);
+    // From the log alone, where the snapshots allow it.
+    const logs = copyOf(second.dataDir);
+    const snapshots = readdirSync(join(logs, "version-2")).filter(
+      (name) => name.startsWith("snapshot.") && !name.endsWith(".tmp"),
+    );
+    snapshots.sort((a, b) => zxidOf(b) - zxidOf(a));
+    for (const newest of snapshots.slice(0, 1)) rmSync(join(logs, "version-2", newest));
+    if (snapshots.length > 1) await expectEqual(continued, writer, logs, compression, writer);
+  });
 });
 
 function zxidOf(name: string): number {

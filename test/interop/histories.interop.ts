@@ -28,7 +28,7 @@ import {
 import { Ensemble, type Member, QUICK } from "./support/ensemble.ts";
 import { serverUnderTest, startServer, type ServerKind, type Settings } from "./support/servers.ts";
 import { run } from "./support/processes.ts";
-import { fullTest, sample } from "../support/size.ts";
+import { fullOnly, fullTest, sample } from "../support/size.ts";
 
 const KIND = serverUnderTest();
 const IS_OURS = KIND === "vivarium";
@@ -151,23 +151,26 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     await expectSetAside(site, old, { old: 40 });
   });
 
-  test("a SNAP within one history sets nothing aside, and keeps none of the writes that the leader has", async () => {
-    const site = await Deployment.prepare([KIND, leader, leader], { forceSnapshotSync: true, snapCount: 20 });
-    const [member, two, three] = site.members;
-    await site.serve(two, three);
-    await site.serve(member);
-    await write(member, "kept", 40);
-    await member.stop();
-    await write(two, "later", 5);
-    const leading = await site.ensemble.awaitLeader(TIMEOUT);
-    const snaps = await metric(leading, "snap_count");
-    await site.serve(member);
-    await site.expectServed(site.members, { kept: 40, later: 5 });
-    expect(await metric(leading, "snap_count")).toBeGreaterThan(snaps);
-    // Nothing in the tree of Apache's leader shows that it has the end of the last session.
-    const { truncated = {}, ...others } = stored(member);
-    expect([truncated, others]).toEqual([{}, { "version-2": { kept: 40, later: 5 } }]);
-  });
+  fullTest(
+    "a SNAP within one history sets nothing aside, and keeps none of the writes that the leader has",
+    async () => {
+      const site = await Deployment.prepare([KIND, leader, leader], { forceSnapshotSync: true, snapCount: 20 });
+      const [member, two, three] = site.members;
+      await site.serve(two, three);
+      await site.serve(member);
+      await write(member, "kept", 40);
+      await member.stop();
+      await write(two, "later", 5);
+      const leading = await site.ensemble.awaitLeader(TIMEOUT);
+      const snaps = await metric(leading, "snap_count");
+      await site.serve(member);
+      await site.expectServed(site.members, { kept: 40, later: 5 });
+      expect(await metric(leading, "snap_count")).toBeGreaterThan(snaps);
+      // Nothing in the tree of Apache's leader shows that it has the end of the last session.
+      const { truncated = {}, ...others } = stored(member);
+      expect([truncated, others]).toEqual([{}, { "version-2": { kept: 40, later: 5 } }]);
+    },
+  );
 
   fullTest("a TRUNC within one history keeps its tail, and sets nothing aside", async () => {
     const site = await Deployment.prepare([leader, leader, KIND], { syncLimit: 100 });
@@ -202,7 +205,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
   });
 });
 
-test("a digest that differs under Apache's leader does not stop the ensemble, and loses no file", async () => {
+fullTest("a digest that differs under Apache's leader does not stop the ensemble, and loses no file", async () => {
   const site = await Deployment.prepare([KIND, KIND, "apache"]);
   const [one, two, three] = site.members;
   // The same zxids, with other nodes. Each history has one session.
@@ -323,8 +326,7 @@ fullTest(
 // Apache's server sets nothing aside, so the member is always ours.
 test.each([
   ["damaged", "currentEpoch", "vivarium"],
-  ["intact", "lineage", "vivarium"],
-  ["intact", "lineage", "apache"],
+  ...fullOnly(["intact", "lineage", "vivarium"], ["intact", "lineage", "apache"]),
 ] as const)(
   "%s snapshots without logs and %s are set aside beside a new ensemble of %s",
   async (state, file, leader) => {

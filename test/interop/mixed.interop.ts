@@ -8,7 +8,7 @@ import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/en
 import { until } from "../support/until.ts";
 import { RawClient } from "./support/raw-client.ts";
 import type { ServerKind } from "./support/servers.ts";
-import { fullOnly, fullTest } from "../support/size.ts";
+import { fullOnly, fullTest, sample } from "../support/size.ts";
 
 const V: ServerKind = "vivarium";
 const A: ServerKind = "apache";
@@ -73,8 +73,7 @@ function lastSync(leader: Member): string | undefined {
 
 test.each([
   { kinds: [A, A, V] as const, leads: V },
-  { kinds: [V, V, A] as const, leads: A },
-  ...fullOnly({ kinds: [V, A, A], leads: A }, { kinds: [A, V, V], leads: V }),
+  ...fullOnly({ kinds: [V, V, A], leads: A }, { kinds: [V, A, A], leads: A }, { kinds: [A, V, V], leads: V }),
 ])("$kinds under $leads lose no write when leaders are killed", { timeout: 180_000 }, async ({ kinds, leads }) => {
   const { members } = await start(kinds, { first: 3 });
   expect((await ensemble!.awaitLeader(TIMEOUT)).kind).toBe(leads);
@@ -119,7 +118,7 @@ test(
   },
 );
 
-test(
+fullTest(
   "an Apache server syncs from our leader that is far ahead, a little ahead, or behind",
   { timeout: 180_000 },
   async () => {
@@ -142,10 +141,12 @@ test(
   },
 );
 
-test.each([
-  { lonely: V, others: A },
-  { lonely: A, others: V },
-])(
+test.each(
+  sample([
+    { lonely: V, others: A },
+    { lonely: A, others: V },
+  ]),
+)(
   "txns that only the leader ($lonely) logged are truncated when it rejoins $others",
   { timeout: 120_000 },
   async (kinds) => {

@@ -14,6 +14,7 @@ import { digestIdOf } from "../../sim/workload/encode.ts";
 import type { Order, Outcome, ProbeName, ThreadData } from "./support/probe-thread.ts";
 import { temporaryDirectory } from "./support/processes.ts";
 import { type RunningServer, startServer } from "./support/servers.ts";
+import { sample } from "../support/size.ts";
 
 const CONFIG = { tickTime: 200, minSessionTimeout: 400, maxSessionTimeout: 60_000, extendedTypesEnabled: true };
 const AUTH = "org.apache.zookeeper.server.auth";
@@ -86,9 +87,9 @@ test.each<[ProbeName, number[]]>([
   ["requests", [1]],
   ["identities", [1]],
   ["sasl", [1]],
-  ["resume", [1, 2, 3, 4]],
+  ["resume", sample([1, 2, 3, 4])],
   ["silence", [1]],
-  ["malformed", [1, 2, 3, 4]],
+  ["malformed", sample([1, 2, 3, 4])],
   ["flood", [1]],
   ["acls", [1, 2, 3, 4]],
   ["logins", [1, 2, 3, 4, 5, 6, 7, 8]],

@@ -228,7 +228,7 @@ describe("starting an ensemble from a backup", () => {
 });
 
 describe("cloning an ensemble", () => {
-  test.each([...fullOnly("snapshot"), "directory"] as const)(
+  fullTest.each([...fullOnly("snapshot"), "directory"] as const)(
     "an ensemble cloned from a %s serves, and never contacts the original",
     async (from) => {
       const source = await running({ ...RECONFIG, snapCount: 10 });
@@ -374,7 +374,7 @@ describe("resizing an ensemble", () => {
     });
   });
 
-  test("resizing to 1, 3, 5, 3 and 1 members by reconfig loses no write", { timeout: 480_000 }, async () => {
+  fullTest("resizing to 1, 3, 5, 3 and 1 members by reconfig loses no write", { timeout: 480_000 }, async () => {
     const site = await prepare(5, RECONFIG);
     site.configure(site.members[0], [site.members[0]]);
     await resize(site, (step, member, after) => reconfig(site, step, member, after));
@@ -392,7 +392,7 @@ describe("recovering after a quorum lost its data", () => {
     return site;
   }
 
-  test("the surviving member's data is served once the operator runs accept-loss", async () => {
+  fullTest("the surviving member's data is served once the operator runs accept-loss", async () => {
     const site = await withOneSurvivor();
     const [one, two, three] = site.members;
     if (IS_OURS) {

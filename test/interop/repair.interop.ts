@@ -9,7 +9,7 @@ import { Load } from "../campaigns/chaos/load.ts";
 import type { Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
-import { sized } from "../support/size.ts";
+import { sample, sized } from "../support/size.ts";
 
 function filesOf({ dataDir }: Member) {
   const directory = path.join(dataDir, "version-2");
@@ -38,10 +38,12 @@ const DAMAGE: ((files: ReturnType<typeof filesOf>, prng: Prng) => void)[] = [
 /** REPAIR_ROUNDS=50 is the full campaign. */
 const ROUNDS = Number(process.env["REPAIR_ROUNDS"] ?? sized(2, 6));
 
-test.each([
-  { leader: "vivarium", rounds: Math.ceil(ROUNDS / 2) },
-  { leader: "apache", rounds: Math.floor(ROUNDS / 2) },
-] as const)("$rounds corruptions are repaired from $leader", { timeout: 480_000 }, async ({ leader, rounds }) => {
+test.each(
+  sample([
+    { leader: "vivarium", rounds: Math.ceil(ROUNDS / 2) },
+    { leader: "apache", rounds: Math.floor(ROUNDS / 2) },
+  ] as const),
+)("$rounds corruptions are repaired from $leader", { timeout: 480_000 }, async ({ leader, rounds }) => {
   // Two members of Apache's, so that one of them leads whenever ours is down.
   const ensemble = await Ensemble.start({ kinds: ["vivarium", leader, leader], first: 3, config: QUICK });
   onTestFinished(() => ensemble.close());

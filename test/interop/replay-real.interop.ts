@@ -81,13 +81,13 @@ async function replay(name: string, slower: number): Promise<string> {
   return output;
 }
 
-test.each(sample(SCENARIOS))("replay --real runs the scenario %s, and all invariants hold", async (name) => {
+fullTest.each(sample(SCENARIOS))("replay --real runs the scenario %s, and all invariants hold", async (name) => {
   let output = await replay(name, 3);
   if (output.includes(OTHER)) output = await replay(name, 6);
   if (!output.includes("This machine was busy")) expect(output).not.toContain(OTHER);
 });
 
-test("replay --real does not wait for a txn that closes a local session", async () => {
+fullTest("replay --real does not wait for a txn that closes a local session", async () => {
   await replay("lagging-server-refuses-newer-client", 3);
 });
 

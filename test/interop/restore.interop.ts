@@ -63,7 +63,7 @@ function appears({ dataDir }: Member, name: RegExp): Promise<void> {
 const WRITING = /^snapshot\.\w+00000001\.tmp$/;
 const COMMIT_POINT = /^snapshot\.\w+00000001$/;
 
-test(`a restore of ${NODES} nodes is atomic when servers are killed`, { timeout: 900_000 }, async () => {
+fullTest(`a restore of ${NODES} nodes is atomic when servers are killed`, { timeout: 900_000 }, async () => {
   const { ensemble, backup, restore } = await start({ kinds: OURS, config: { ...QUICK, initLimit: 6, syncLimit: 10 } });
   const [one, two, three] = ensemble.members as [Member, Member, Member];
   await fill(three, NODES);

@@ -12,7 +12,7 @@ import { ITEMS_MAX } from "../../viewer/recording.ts";
 import { launchBrowser } from "../support/browser.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
 import { ROOT } from "../support/project.ts";
-import { sized } from "../support/size.ts";
+import { fullTest, sized } from "../support/size.ts";
 
 const cwd = mkdtempSync(path.join(tmpdir(), "vivarium-page-"));
 const vivarium = (line: string, env = {}) => runVivarium(line.split(" "), { cwd, env });
@@ -71,7 +71,7 @@ test("the HTML page of a ZOOKEEPER-4643 run opens at the violation, with causes 
   await text("tbody").toContain("client1's session");
 });
 
-test("run viewer: each control redraws the diagram, and a reload restores the view", async () => {
+fullTest("run viewer: each control redraws the diagram, and a reload restores the view", async () => {
   await open("4643.html");
   const { mouse, keyboard } = page;
   await mouse.move(400, 200);
@@ -113,40 +113,45 @@ test("run viewer: search lists its matches, and Enter moves the cursor to one", 
   await text("thead").toContain(await page.locator("li time").innerText());
 });
 
-test("run viewer: planted bugs and faults can be edited, are kept in the URL, and download for replay", async () => {
-  await open("4643.html", { tab: "what if" });
-  await page.getByLabel("Planted bug").selectOption("");
-  await text("h1").toContain("All invariants held");
-  await page.getByLabel("Catalogue").selectOption("uncommitted-write-truncated (ZOOKEEPER-1154)");
-  await text("h1").toContain("I6");
-  const first = page.getByRole("group", { name: "Fault 1" });
-  await enter("at", "2900", first);
-  await text("h1").toContain("All invariants held");
-  await enter("at", "390", first);
-  await text("h1").toContain("I6");
-  await page.getByLabel("Add a fault").selectOption("stepWall");
-  await text("header").toContain("2 faults");
-  await eventually(() => address("scenario")).toContain("stepWall");
-  await page.reload();
-  await text("header").toMatch(/uncommitted-write-truncated.*2 faults/);
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByText("Download").click()]);
-  expect(vivarium(`replay ${await download.path()}`).stdout).toMatch(/failure reproduced: I6.*\nThe run is identical/);
-  await enter("lasts", "soon", first);
-  await text("[role=alert]").toContain("faults.0.fault.lasts");
-  await first.getByLabel("Remove").click();
-  await text("header").toMatch(/1 fault.*All invariants held/);
-  await page.getByText("Edit as JSON").click();
-  await enter("Scenario JSON", '{\n"voters" 5 }');
-  await text("[role=alert]").toContain("line 2, column 10");
-  await page.getByText("Reset").click();
-  await text("h1").toContain("D2");
-  // A bug that shows under some latencies only.
-  await page.getByLabel("Catalogue").selectOption("write-in-flight-at-session-expiry (ZOOKEEPER-1208)");
-  await enter("seed", "4", page.locator(".what-if > div").nth(1));
-  await text("h1").toContain("All invariants held");
-  await page.getByText("Try other latencies").click();
-  await text("h1").toContain("E1");
-});
+fullTest(
+  "run viewer: planted bugs and faults can be edited, are kept in the URL, and download for replay",
+  async () => {
+    await open("4643.html", { tab: "what if" });
+    await page.getByLabel("Planted bug").selectOption("");
+    await text("h1").toContain("All invariants held");
+    await page.getByLabel("Catalogue").selectOption("uncommitted-write-truncated (ZOOKEEPER-1154)");
+    await text("h1").toContain("I6");
+    const first = page.getByRole("group", { name: "Fault 1" });
+    await enter("at", "2900", first);
+    await text("h1").toContain("All invariants held");
+    await enter("at", "390", first);
+    await text("h1").toContain("I6");
+    await page.getByLabel("Add a fault").selectOption("stepWall");
+    await text("header").toContain("2 faults");
+    await eventually(() => address("scenario")).toContain("stepWall");
+    await page.reload();
+    await text("header").toMatch(/uncommitted-write-truncated.*2 faults/);
+    const [download] = await Promise.all([page.waitForEvent("download"), page.getByText("Download").click()]);
+    expect(vivarium(`replay ${await download.path()}`).stdout).toMatch(
+      /failure reproduced: I6.*\nThe run is identical/,
+    );
+    await enter("lasts", "soon", first);
+    await text("[role=alert]").toContain("faults.0.fault.lasts");
+    await first.getByLabel("Remove").click();
+    await text("header").toMatch(/1 fault.*All invariants held/);
+    await page.getByText("Edit as JSON").click();
+    await enter("Scenario JSON", '{\n"voters" 5 }');
+    await text("[role=alert]").toContain("line 2, column 10");
+    await page.getByText("Reset").click();
+    await text("h1").toContain("D2");
+    // A bug that shows under some latencies only.
+    await page.getByLabel("Catalogue").selectOption("write-in-flight-at-session-expiry (ZOOKEEPER-1208)");
+    await enter("seed", "4", page.locator(".what-if > div").nth(1));
+    await text("h1").toContain("All invariants held");
+    await page.getByText("Try other latencies").click();
+    await text("h1").toContain("E1");
+  },
+);
 
 test("a simulation gives the same trace hash in the browser as in Node", async () => {
   await open("4643.html", { tab: "what if", scenario: "{}" });
@@ -167,12 +172,12 @@ test("run viewer: shows why a lock was held twice, from the recording of a user'
   await text("[role=tab]").not.toMatch(/what if/i);
 });
 
-test("run viewer: the page of a torture failure shows the change that a one-shot watch missed", async () => {
+fullTest("run viewer: the page of a torture failure shows the change that a one-shot watch missed", async () => {
   await open(/Run page: (.*)/.exec(vivarium("torture --only 10 --seeds 1 --story").stdout)![1]!);
   await text("li").toMatch(/never saw NodeDataChanged .*one-shot/);
 });
 
-test("run viewer: draws a scenario that was replayed with real processes", async () => {
+fullTest("run viewer: draws a scenario that was replayed with real processes", async () => {
   vivarium("replay uncommitted-write-truncated --real --html real.html");
   await open("real.html", { tab: "events" });
   await text("li").toMatch(/leader, epoch \d.*partition/);
@@ -190,7 +195,7 @@ test("check --html draws the operation that cannot be linearized", async () => {
   await text("li").toMatch(/write 1 \(#1.*read → 1 \(#2.*process c read → null \(fits no order/);
 });
 
-test("--open opens the run's HTML page in the user's browser", async () => {
+fullTest("--open opens the run's HTML page in the user's browser", async () => {
   write("browser", `#!/bin/sh\necho "$1" > "${cwd}/opened"\n`);
   vivarium("replay 1 --html opened.html --open", {
     BROWSER: path.join(cwd, "browser"),
@@ -201,7 +206,7 @@ test("--open opens the run's HTML page in the user's browser", async () => {
   await eventually(() => readFileSync(path.join(cwd, "opened"), "utf8")).toContain("opened.html");
 });
 
-test("the page of a run beyond the size limit says which part it shows", async () => {
+fullTest("the page of a run beyond the size limit says which part it shows", async () => {
   const items = Array.from(
     { length: ITEMS_MAX + 50_000 },
     (_, at) => ({ kind: "event", lane: "a", at, label: "" }) as const,

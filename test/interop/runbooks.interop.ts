@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { sized } from "../support/size.ts";
+import { fullTest, sized } from "../support/size.ts";
 import { expectLastingInEnsemble } from "../support/restarts.ts";
 import { until } from "../support/until.ts";
 import {
@@ -31,12 +31,13 @@ const YES = { input: "yes\n" };
 const tested = new Set<string>();
 
 function runbookTest<Key extends string>(
+  declare: typeof fullTest,
   title: string,
   names: Readonly<Record<Key, string>>,
   body: (sections: Record<Key, Section>) => Promise<void>,
 ): void {
   for (const name of Object.values<string>(names)) tested.add(name);
-  test(title, async () => {
+  declare(title, async () => {
     const sections = Object.entries<string>(names).map(([key, name]) => [key, new Section(name)] as const);
     await body(Object.fromEntries(sections) as Record<Key, Section>);
     expect(
@@ -92,6 +93,7 @@ const awaitServer = (server: Process, port: number): Promise<unknown> =>
   );
 
 runbookTest(
+  test,
   "runbooks: restart, grow, shrink and replace",
   {
     intro: "procedures.md: Procedures",
@@ -135,6 +137,7 @@ runbookTest(
 );
 
 runbookTest(
+  fullTest,
   "runbooks: turn on TLS between members",
   { tls: "procedures.md: Turn on TLS between members" },
   async ({ tls }) => {
@@ -164,6 +167,7 @@ runbookTest(
 );
 
 runbookTest(
+  fullTest,
   "runbooks: repair a member's log and its epoch file",
   {
     repair: "repair.md: Repair from the leader",
@@ -193,6 +197,7 @@ runbookTest(
 );
 
 runbookTest(
+  test,
   "runbooks: recover from a lost quorum",
   {
     gone: "procedures.md: If the lost voters' addresses are gone too",
@@ -228,6 +233,7 @@ runbookTest(
 );
 
 runbookTest(
+  fullTest,
   "runbooks: choose between two ensembles, and read the other's data",
   {
     choose: "procedures.md: Choose between two ensembles",
@@ -291,6 +297,7 @@ runbookTest(
 );
 
 runbookTest(
+  fullTest,
   "runbooks: save, restore, copy, seed and repair a single server",
   {
     save: "backup.md: Save a backup",
@@ -335,6 +342,7 @@ runbookTest(
 );
 
 runbookTest(
+  fullTest,
   "runbooks: a single server keeps the data in its memory after its files were replaced",
   { steps: "repair.md: If the server cannot repair its files" },
   async ({ steps }) => {
@@ -365,6 +373,7 @@ function mountSmallVolume(directory: string): boolean {
 
 for (const size of [1, 3]) {
   runbookTest(
+    fullTest,
     `runbooks: ${size === 1 ? "a single server" : "a member"} whose only log has filled a volume that cannot grow`,
     { full: "repair.md: A full disk", compact: "repair.md: If the volume cannot grow" },
     async ({ full, compact }) => {
@@ -409,6 +418,7 @@ for (const size of [1, 3]) {
 }
 
 runbookTest(
+  test,
   "runbooks: the sample zoo.cfg passes doctor, serves, and can be backed up",
   { checklist: "production.md: Production checklist", sample: "production.md: Sample zoo.cfg" },
   async ({ checklist, sample }) => {
@@ -438,6 +448,7 @@ runbookTest(
 );
 
 runbookTest(
+  fullTest,
   "runbooks: undo a deleteall and a setAcl -R",
   {
     deleted: "undo.md: Bring back deleted nodes",

@@ -7,6 +7,7 @@ import { connect } from "../../net/connect.ts";
 import { launchBrowser } from "../support/browser.ts";
 import { COMMAND } from "../support/project.ts";
 import { Process } from "./support/processes.ts";
+import { fullTest } from "../support/size.ts";
 
 const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 30_000 });
 
@@ -73,7 +74,7 @@ test("the status page shows members, lag, sessions and load, reflects failures, 
   await text("h1").toBe("The server does not answer");
 });
 
-test("the status page fits a phone, and after its server is killed shows and links the new leader", async () => {
+fullTest("the status page fits a phone, and after its server is killed shows and links the new leader", async () => {
   const { page, text, own, others } = await openStatusPage();
   await page.setViewportSize({ width: 320, height: 800 });
   const width = () => eventually(() => page.evaluate("document.documentElement.scrollWidth"));

@@ -4,11 +4,13 @@ import { Mutex } from "../../recipes/index.ts";
 import { exclusive, noOrphans, simulate } from "../../testing/index.ts";
 import { lostReplyAndCrashes } from "../support/lost-reply-and-crashes.ts";
 import { apacheRelease } from "./support/servers.ts";
+import { fullTest } from "../support/size.ts";
 
 vi.stubEnv("VIVARIUM_APACHE", apacheRelease());
 
-test("a user's test that injects a lost reply and crashes also passes on Apache's servers", () =>
-  simulate({ real: "apache", faults: [] }, lostReplyAndCrashes));
+fullTest("a user's test that injects a lost reply and crashes also passes on Apache's servers", () =>
+  simulate({ real: "apache", faults: [] }, lostReplyAndCrashes),
+);
 
 test("our Mutex keeps mutual exclusion on Apache's servers under generated faults", async () => {
   let times = 0;

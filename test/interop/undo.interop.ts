@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runVivarium } from "../support/launch.ts";
-import { fullTest } from "../support/size.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 import { printedImport, undoDrill } from "../support/undo-drill.ts";
 import { ClickHouse } from "./support/clickhouse.ts";
 import { withClient } from "./support/deployment.ts";
@@ -10,7 +10,7 @@ import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { Process } from "./support/processes.ts";
 import { repositoryPath } from "./support/servers.ts";
 
-test.each(["vivarium", "apache"] as const)(
+test.each([...fullOnly("vivarium"), "apache"] as const)(
   "a subtree that was deleted under load comes back from the files of running %s servers, with every write",
   { timeout: 300_000 },
   async (kind) => {
@@ -25,7 +25,7 @@ test.each(["vivarium", "apache"] as const)(
   },
 );
 
-test.each(["vivarium", "apache"] as const)(
+fullTest.each(["vivarium", "apache"] as const)(
   "kazoo's recipes keep running on %s servers, while a wrong setAcl -R and a wrong deleteall are undone",
   { timeout: 300_000 },
   async (kind) => {

@@ -6,6 +6,7 @@ import { getEventListeners } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../../net/client.ts";
 import { TestServer } from "../recipes/server.ts";
+import { fullTest } from "../support/size.ts";
 
 const server = new TestServer({ maxSessionTimeout: 60_000 });
 
@@ -135,19 +136,23 @@ test("a retry loop on a closed client does not starve the event loop", async () 
   expect(isOver).toBe(true);
 });
 
-test("100,000 calls that are pending when the server is lost all settle in bounded time", async () => {
-  const { zk, link } = await server.deafClient({ sessionTimeout: 60_000 });
-  const { signal } = new AbortController();
-  const before = process.cpuUsage();
-  link.loseAnswerTo("/");
-  const calls = Array.from({ length: 100_000 }, () =>
-    zk.exists("/", { signal }).then(
-      () => "answered",
-      (error: { readonly code: string }) => error.code,
-    ),
-  );
-  expect(new Set(await Promise.all(calls))).toEqual(new Set(["CONNECTIONLOSS"]));
-  expect(link.cuts).toBe(1);
-  // A quadratic algorithm would take minutes.
-  expect(process.cpuUsage(before).user / 1e6).toBeLessThan(20);
-}, 60_000);
+fullTest(
+  "100,000 calls that are pending when the server is lost all settle in bounded time",
+  async () => {
+    const { zk, link } = await server.deafClient({ sessionTimeout: 60_000 });
+    const { signal } = new AbortController();
+    const before = process.cpuUsage();
+    link.loseAnswerTo("/");
+    const calls = Array.from({ length: 100_000 }, () =>
+      zk.exists("/", { signal }).then(
+        () => "answered",
+        (error: { readonly code: string }) => error.code,
+      ),
+    );
+    expect(new Set(await Promise.all(calls))).toEqual(new Set(["CONNECTIONLOSS"]));
+    expect(link.cuts).toBe(1);
+    // A quadratic algorithm would take minutes.
+    expect(process.cpuUsage(before).user / 1e6).toBeLessThan(20);
+  },
+  60_000,
+);

@@ -6,6 +6,7 @@ import { freePort } from "../../real/servers/free-port.ts";
 import { until } from "../support/until.ts";
 import { modeOf } from "../../real/servers/four-letter-word.ts";
 import { leaderFirst, Site } from "./site.ts";
+import { fullTest } from "../support/size.ts";
 
 const IDS = [1, 2, 3];
 const EVENTS = 400;
@@ -54,7 +55,7 @@ async function takeLock({ other }: Members): Promise<void> {
   await until("the lock is free", () => rival.create("/lock", "rival", { mode: "ephemeral" }).catch(() => false));
 }
 
-test("a server that leaves the quorum disconnects a client that has undelivered watch events", async () => {
+fullTest("a server that leaves the quorum disconnects a client that has undelivered watch events", async () => {
   const members = await startMembers("syncLimit=25");
   const { proxy, own } = members;
   const port = await proxy.open({ from: "holder", to: "own", port: "client", target: own.server.clientPort });

@@ -55,23 +55,26 @@ const LOSSES: [string, (site: Site) => unknown, string][] = [
   ],
 ];
 
-test.each(LOSSES)("a member that lost %s waits for the other member that has a write", async (_, lose, message) => {
-  const { leader, victim, lagging } = await withLaggingMember();
-  lose(victim);
-  await Promise.all([victim.start(), lagging.start()]);
-  await eventually(() =>
-    expect([victim.log, lagging.log]).toEqual([
-      expect.stringContaining(message),
-      expect.stringContaining("a server does not vote"),
-    ]),
-  );
-  await leader.start();
-  for (const site of await leaderFirst([leader, victim, lagging]))
-    expect(await namesAt(site)).toEqual(["acked", "early"]);
-  expect(victim.log).toContain(REPAIR_FINISHED);
-});
+test.each(sample(LOSSES, 2))(
+  "a member that lost %s waits for the other member that has a write",
+  async (_, lose, message) => {
+    const { leader, victim, lagging } = await withLaggingMember();
+    lose(victim);
+    await Promise.all([victim.start(), lagging.start()]);
+    await eventually(() =>
+      expect([victim.log, lagging.log]).toEqual([
+        expect.stringContaining(message),
+        expect.stringContaining("a server does not vote"),
+      ]),
+    );
+    await leader.start();
+    for (const site of await leaderFirst([leader, victim, lagging]))
+      expect(await namesAt(site)).toEqual(["acked", "early"]);
+    expect(victim.log).toContain(REPAIR_FINISHED);
+  },
+);
 
-test.each(sample(LOSSES, 3))("the operator can let a member that lost %s vote", async (_, lose, message) => {
+test.each(sample(LOSSES))("the operator can let a member that lost %s vote", async (_, lose, message) => {
   const { victim, lagging } = await withLaggingMember();
   lose(victim);
   await Promise.all([victim.start(), lagging.start()]);

@@ -150,7 +150,7 @@ const BLOCKED_LINKS = "2>4 4>2 3>4 4>5 1>5 5>1 5>3";
 
 test("a quorum forms although each of two candidates can be followed by only one other server (L3)", () => {
   const lost: number[] = [];
-  for (let seed = 1; seed <= sized(15, 40); seed++) {
+  for (let seed = 1; seed <= sized(5, 40); seed++) {
     const ensemble = settledEnsemble({
       seed,
       servers: 5,
@@ -199,7 +199,7 @@ function recovers(seed: number): boolean {
 test.each([0, ...fullOnly(100)])(
   "healthy servers elect a leader after restarts at random times (L3, from seed %i)",
   (first) => {
-    const lost = Array.from({ length: sized(40, 100) }, (_, i) => first + i).filter((seed) => !recovers(seed));
+    const lost = Array.from({ length: sized(15, 100) }, (_, i) => first + i).filter((seed) => !recovers(seed));
     expect(lost).toEqual([]);
   },
 );

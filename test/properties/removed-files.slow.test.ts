@@ -2,10 +2,10 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { tryRecovery } from "../../sim/checkers/recovery-check/trial.ts";
-import { sized } from "../support/size.ts";
+import { sample, sized } from "../support/size.ts";
 import { BusyServers } from "./removed-files.ts";
 
-const RUNS = { numRuns: sized(40, 1000), seed: Number(process.env["CI_SEED"] ?? 1), endOnFailure: true };
+const RUNS = { numRuns: sized(15, 1000), seed: Number(process.env["CI_SEED"] ?? 1), endOnFailure: true };
 
 const settings = fc.record({
   seed: fc.nat(),
@@ -120,7 +120,7 @@ test("three seconds after a series of removals that has made roles fail, no memb
   fc.assert(property, RUNS);
 });
 
-test.each(["gz", "bak"])("after the repair, no member needs the logs that were renamed to *.%s", (suffix) => {
+test.each(sample(["gz", "bak"]))("after the repair, no member needs the logs that were renamed to *.%s", (suffix) => {
   const property = fc.property(settings, fc.nat(1200), (given, delay) => {
     const world = new BusyServers({ ...given, servers: 3 });
     world.pass(delay);
@@ -134,5 +134,5 @@ test.each(["gz", "bak"])("after the repair, no member needs the logs that were r
     for (const host of world.hosts) world.remove(host, (name) => name.endsWith(suffix));
     world.expectRestart();
   });
-  fc.assert(property, { ...RUNS, numRuns: sized(15, 300) });
+  fc.assert(property, { ...RUNS, numRuns: sized(6, 300) });
 });

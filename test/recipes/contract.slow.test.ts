@@ -8,7 +8,7 @@ import type { ZooKeeper } from "../../core/client/index.ts";
 import * as recipes from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
 import type { World } from "../../testing/index.ts";
-import { fullOnly, sized } from "../support/size.ts";
+import { fullOnly, sample, sized } from "../support/size.ts";
 import { Ledger } from "./ledger.ts";
 
 interface Context {
@@ -296,7 +296,7 @@ const DISTURBANCES: [string, Disturbance][] = [
   ),
 ];
 
-test.each(Object.keys(ROWS))(
+test.each(sample(Object.keys(ROWS), 3))(
   "%s: sees its own writes and leaves nothing, whichever request is disturbed",
   async (name) => {
     for (let seed = 1; seed <= sized(1, 2); seed++) {

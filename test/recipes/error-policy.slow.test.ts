@@ -145,7 +145,7 @@ test.each(RECIPES.flatMap((name) => Object.keys(EVENTS).map((event) => [name, ev
 
 test.each(RECIPES)("%s works again after any events, however Sessions connects", (name) =>
   forAll(
-    { ...OPTIONS, numRuns: sized(8, 100) },
+    { ...OPTIONS, numRuns: sized(3, 100) },
     fc.array(fc.constantFrom(...Object.keys(EVENTS)), { minLength: 1, maxLength: 4 }),
     fc.record({ isAwaited: fc.boolean(), connectTimeout: fc.constantFrom(undefined, 500, 3_600_000, Infinity) }),
     (world, events, how) => check(world, name, events, how),

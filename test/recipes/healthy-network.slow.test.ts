@@ -82,13 +82,13 @@ describe.each([
 
   test("round trips up to an eighth of the timeout cause no loss and no wait, and neither does an old fault", () =>
     forAll(
-      { ...options, runs: sized(60, 1000) },
+      { ...options, runs: sized(20, 1000) },
       plans(timeout, RECIPES, between(SERVICE_TIME, timeout / 8)),
       (world, plan) => run(world, { timeout, tickTime }, plan, true),
     ));
 
   test("longer round trips keep mutual exclusion", () =>
-    forAll({ ...options, runs: sized(10, 200) }, plans(timeout, LOCKS, between(timeout / 8, timeout)), (world, plan) =>
+    forAll({ ...options, runs: sized(4, 200) }, plans(timeout, LOCKS, between(timeout / 8, timeout)), (world, plan) =>
       run(world, { timeout, tickTime }, plan, false),
     ));
 });

@@ -70,12 +70,17 @@ function run(kind: Kind, voters: number, faults: readonly ScheduledFault[]) {
   };
 }
 
-test.each([
-  ["at start", 3],
-  ["periodic", 3],
-  ["at start", 1],
-  ["periodic", 1],
-] as const)(
+test.each(
+  sample(
+    [
+      ["at start", 3],
+      ["periodic", 3],
+      ["at start", 1],
+      ["periodic", 1],
+    ] as const,
+    3,
+  ),
+)(
   "a purge (%s, %i servers) survives a crash, or a power loss of all servers, at every disk operation",
   (kind, voters) => {
     const { points, removed, violation: undisturbed, crashes: undisturbedCrashes } = run(kind, voters, []);

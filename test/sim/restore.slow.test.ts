@@ -5,6 +5,7 @@ import type { Fault, Report, Scenario, Step } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
 import { atEveryEvent, CRASHES, STEP } from "../support/every-point.ts";
 import { faultAt } from "../../sim/faults/records.ts";
+import { sample } from "../support/size.ts";
 
 const SERVERS = ["server1", "server2", "server3"];
 const budget = { givesUp: [] };
@@ -49,13 +50,13 @@ describe.each([
     expect(serving.size).toBe(3);
   });
 
-  test.each(SERVERS)("survives a kill of %s at each step of the restore", (host) => {
+  test.each(sample(SERVERS))("survives a kill of %s at each step of the restore", (host) => {
     const reports = atEveryEvent(restoring([at]), { host, ...DURING }, CRASHES.kill(host), { budget });
     expect(reports.length).toBeGreaterThan(40 / STEP);
     expect(restored(reports)).toBeGreaterThan(0);
   });
 
-  test.each([at, "server2"])("survives a total power loss at each step of %s", (host) => {
+  test.each(sample([at, "server2"]))("survives a total power loss at each step of %s", (host) => {
     const reports = atEveryEvent(restoring([at]), { host, ...DURING }, CRASHES.powerLoss(SERVERS), { budget });
     expect(reports.length).toBeGreaterThan(40 / STEP);
   });

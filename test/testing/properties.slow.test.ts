@@ -6,6 +6,7 @@ import { Mutex } from "../../recipes/index.ts";
 import type { ScheduledFault } from "../../sim/index.ts";
 import type { Environment, World } from "../../testing/index.ts";
 import { always, eventually, exclusive, linearizable, noOrphans, simulate } from "../../testing/index.ts";
+import { fullTest } from "../support/size.ts";
 
 function once(body: (world: World) => unknown): Promise<unknown> {
   return simulate({ runs: 1, faults: [] }, body);
@@ -105,7 +106,7 @@ test("exclusive() catches a lock holder paused past its session timeout, even in
   await expect(run).rejects.toThrow("one at a time: the lock");
 });
 
-test("linearizable(): a history that is too large to decide fails the test", async () => {
+fullTest("linearizable(): a history that is too large to decide fails the test", async () => {
   const run = once((world) => {
     const ask = linearizable(world, "one register", register);
     for (let i = 0; i < 30; i++) {

@@ -4,28 +4,30 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { toSeed } from "../../testing/base/seeds.ts";
 import { ROOT } from "../support/project.ts";
-import { fullOnly, sized } from "../support/size.ts";
+import { fullOnly, fullTest, sample, sized } from "../support/size.ts";
 import { userProject } from "../support/user-project.ts";
 
 const { project, write, node } = userProject();
 const vivarium = (words: string, code = 0) => node(`node_modules/vivarium/dist/cli/main.js ${words}`, code);
 
-test.each(["lock", "model", ...fullOnly("fencing/fencing")])("the example %s finds its bug and passes", (name) => {
+test.each(["lock", ...fullOnly("model", "fencing/fencing")])("the example %s finds its bug and passes", (name) => {
   expect(node(`node_modules/vivarium/examples/${name}.test.js`)).toMatch(/VIVARIUM_REPLAY=[^]*pass 2/);
 });
 
-test("an Express service in a simulation gives the same trace in two runs", () => {
+fullTest("an Express service in a simulation gives the same trace in two runs", () => {
   expect(node(`${path.join(ROOT, "bench/kit/service.mjs")} 6`)).toContain("6 of 6 seeds");
 });
 
-test.each([
-  ["cjs", "", 'const { always, simulate } = require("vivarium/testing");'],
-  [
-    "mjs",
-    "--experimental-vm-modules ",
-    'import { jest } from "@jest/globals"; import { always, simulate } from "vivarium/testing";',
-  ],
-])("jest runs a test in %s", (type, flags, header) => {
+test.each(
+  sample([
+    ["cjs", "", 'const { always, simulate } = require("vivarium/testing");'],
+    [
+      "mjs",
+      "--experimental-vm-modules ",
+      'import { jest } from "@jest/globals"; import { always, simulate } from "vivarium/testing";',
+    ],
+  ]),
+)("jest runs a test in %s", (type, flags, header) => {
   write(
     "api.cjs",
     `const { connect, isZooKeeperError } = require("vivarium/connect");
@@ -112,7 +114,7 @@ test("a simulated TypeScript service keeps path aliases, decorators, and vitest'
   expect(output).toMatch(/2 passed[^]*Lines +: 100%/);
 });
 
-test("fast-check type-checks and runs in a CommonJS project, and virtual time waits for a tsx import", () => {
+fullTest("fast-check type-checks and runs in a CommonJS project, and virtual time waits for a tsx import", () => {
   write("late.mts", "export const late: number = 1;");
   write(
     "property.ts",
@@ -135,7 +137,7 @@ test("fast-check type-checks and runs in a CommonJS project, and virtual time wa
   expect(node("--no-warnings --import tsx property.ts")).toBe("2\n");
 });
 
-test("vivarium replay and shrink load scenarios that are written as code", () => {
+fullTest("vivarium replay and shrink load scenarios that are written as code", () => {
   const source =
     'const at: number = 400; export default { name: "as-code", clients: [{ steps: [{ at, op: "create", path: "/a" }] }] };';
   for (const name of ["scenario.ts", "scenario.mts"]) write(name, source);
@@ -154,7 +156,7 @@ test.each(["ts", ...fullOnly("mts")])("torture loads a client adapter in %s, in 
   expect(vivarium(`torture --client adapter.${type} --only 1 --seeds 2 --from main`)).toMatch(/typed\n.*survives 2/);
 });
 
-test("a seed given as text maps to the same number in every command", () => {
+fullTest("a seed given as text maps to the same number in every command", () => {
   expect(toSeed("9c2241f")).toBe(189983908074451);
   const flags = sized(" --standalone", "");
   expect(vivarium(`replay --seed 9c2241f${flags}`)).toBe(vivarium(`replay 189983908074451${flags}`));

@@ -12,6 +12,7 @@ import { ADMIN, certificate, leaderFirst, Site, threeSites } from "../../net/sit
 import { has } from "../../support/features.ts";
 import { COMMAND } from "../../support/project.ts";
 import { expectLastingAtSites } from "../../support/restarts.ts";
+import { fullTest } from "../../support/size.ts";
 
 interface Result {
   readonly code: unknown;
@@ -68,7 +69,7 @@ test("backup: save, status and restore bring back the saved tree, after a confir
   await expectLastingAtSites([site]);
 });
 
-test("backup: credentials come from a file or a variable, and no message repeats them", async () => {
+fullTest("backup: credentials come from a file or a variable, and no message repeats them", async () => {
   const { site, zk } = await downloaded();
   await zk.addAuth("digest", "root:sécret");
   await zk.setACL("/", [{ perms: 31, scheme: "auth", id: "" }]);
@@ -86,7 +87,7 @@ test("backup: credentials come from a file or a variable, and no message repeats
   expect(JSON.stringify(refused)).not.toContain("hunter2");
 });
 
-test("backup: HTTPS with a client certificate, from a zoo.cfg's stores or from a client's", async () => {
+fullTest("backup: HTTPS with a client certificate, from a zoo.cfg's stores or from a client's", async () => {
   const stores = (prefix: string, name: string): string[] => [
     `${prefix}.keyStore.location=${certificate(name)}`,
     `${prefix}.trustStore.location=${certificate("ca.pem")}`,
@@ -201,7 +202,7 @@ test("backup seed: a running server, a bad backup or a missing confirmation chan
   await expectLastingAtSites([site]);
 });
 
-test("backup: the exit code tells the outcome, also if the output is closed", async () => {
+fullTest("backup: the exit code tells the outcome, also if the output is closed", async () => {
   const { site, zk, bytes } = await downloaded();
   const unread = async (...args: string[]): Promise<unknown> => {
     const child = spawn(process.execPath, [COMMAND, ...args], { cwd: site.root });

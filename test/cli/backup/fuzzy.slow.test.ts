@@ -10,6 +10,7 @@ import { readBackupFile } from "../../../net/backup/file.ts";
 import { encodeImage } from "../../../net/backup/image.ts";
 import { ADMIN, Site } from "../../net/site.ts";
 import { COMMAND, ROOT } from "../../support/project.ts";
+import { sample } from "../../support/size.ts";
 
 const SNAPSHOT = "copy/snapshot.16";
 const headers = { authorization: "ip" };
@@ -71,12 +72,14 @@ test.each(Object.keys(WAYS))("%s does not open a node whose ACL was set during t
   }
 });
 
-test.each([
-  ["a file", [SNAPSHOT], {}, []],
-  ["a file without a digest", [SNAPSHOT], { digestEnabled: false }, []],
-  ["a file, for a server without digests", [SNAPSHOT], {}, ["digest.enabled=false"]],
-  ["a directory", ["copy", "--log-dir", "copy"], {}, []],
-])("fuzzy data that is seeded from %s never passes for the state at its zxid", async (_, source, options, lines) => {
+test.each(
+  sample([
+    ["a file", [SNAPSHOT], {}, []],
+    ["a file without a digest", [SNAPSHOT], { digestEnabled: false }, []],
+    ["a file, for a server without digests", [SNAPSHOT], {}, ["digest.enabled=false"]],
+    ["a directory", ["copy", "--log-dir", "copy"], {}, []],
+  ]),
+)("fuzzy data that is seeded from %s never passes for the state at its zxid", async (_, source, options, lines) => {
   const site = new Site(...ADMIN, ...lines);
   await writeSnapshot(site, SET_DATA, { lacksWrite: true, ...options });
   const exported = async (...args) => (await vivarium(site, "data", "export", "zoo.cfg", "/app", ...args)).code;

@@ -8,6 +8,7 @@ import { expect, test } from "vitest";
 import { connect } from "../../../net/connect.ts";
 import { freePort, Process } from "../../interop/support/processes.ts";
 import { CLIENT, CONNECT, invoke, isRunning } from "./invoke.ts";
+import { fullOnly, fullTest, sample } from "../../support/size.ts";
 
 const JAAS = path.join(import.meta.dirname, "jaas.conf");
 
@@ -22,7 +23,7 @@ const LOST_REPLY = {
 };
 
 // First, because it takes longest.
-test.concurrent(
+fullTest.concurrent(
   "chaos: a hang's report names pending watches and node owners; it is shrunk despite a short time limit",
   async (t) => {
     const script = `
@@ -60,8 +61,10 @@ test.concurrent(
   },
 );
 
-test.concurrent("chaos: finds a bug in a command's last write, and saves the failing run's files for CI", async (t) => {
-  const script = `${CONNECT}
+fullTest.concurrent(
+  "chaos: finds a bug in a command's last write, and saves the failing run's files for CI",
+  async (t) => {
+    const script = `${CONNECT}
     const retry = (call) => call().catch(() => retry(call));
     for (let i = 0; i < 10; i++) await retry(() => zk.setData("/", "x"));
     await retry(() => zk.create("/job-", null, { mode: "persistent_sequential" }));
@@ -70,26 +73,27 @@ test.concurrent("chaos: finds a bug in a command's last write, and saves the fai
     fs.writeFileSync(process.env.VIVARIUM_RUN_DIR + "/own.txt", "kept");
     console.log("<jobs> & more");
     process.exitCode = jobs - 1`;
-  const run = invoke(
-    t,
-    ["--faults", "lost-reply", "--runs", "5", "--repeat", "0", "--keep", "result.txt", ...CLIENT],
-    script,
-  );
-  expect(await run.ends(1)).toMatch(/without faults passed[^]*Replay: .* --keep result.txt -- /);
-  expect(JSON.parse(run.saved("schedule.json")).faults).toMatchObject([{ when: { says: "create /job-:", nth: 1 } }]);
-  expect([run.read("result.txt"), run.saved("files/result.txt"), run.saved("run-dir/own.txt")]).toEqual([
-    "1 queued",
-    "2 queued",
-    "kept",
-  ]);
-  expect(run.read("out", "junit.xml")).toMatch(
-    /failures="1"[^]*<failure type="command failed".*&lt;jobs&gt; &amp; more/,
-  );
-  expect(JSON.parse(run.read("out", "report.json"))).toMatchObject({
-    finished: true,
-    failures: [{ withoutFaults: false }],
-  });
-});
+    const run = invoke(
+      t,
+      ["--faults", "lost-reply", "--runs", "5", "--repeat", "0", "--keep", "result.txt", ...CLIENT],
+      script,
+    );
+    expect(await run.ends(1)).toMatch(/without faults passed[^]*Replay: .* --keep result.txt -- /);
+    expect(JSON.parse(run.saved("schedule.json")).faults).toMatchObject([{ when: { says: "create /job-:", nth: 1 } }]);
+    expect([run.read("result.txt"), run.saved("files/result.txt"), run.saved("run-dir/own.txt")]).toEqual([
+      "1 queued",
+      "2 queued",
+      "kept",
+    ]);
+    expect(run.read("out", "junit.xml")).toMatch(
+      /failures="1"[^]*<failure type="command failed".*&lt;jobs&gt; &amp; more/,
+    );
+    expect(JSON.parse(run.read("out", "report.json"))).toMatchObject({
+      finished: true,
+      failures: [{ withoutFaults: false }],
+    });
+  },
+);
 
 test.concurrent(
   "chaos: a command that fails without faults is reported as broken, and no fault is tried",
@@ -121,7 +125,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("chaos: an outage exposes a client that relies on its old session's node", async (t) => {
+fullTest.concurrent("chaos: an outage exposes a client that relies on its old session's node", async (t) => {
   const script = `for (;;) {
     const zk = await session({ retry: true, expireLocally: true });
     try {
@@ -149,7 +153,7 @@ test.concurrent("chaos: an outage exposes a client that relies on its old sessio
   );
 });
 
-test.concurrent("chaos: empty containers go within a session timeout, or at once by a fault", async (t) => {
+fullTest.concurrent("chaos: empty containers go within a session timeout, or at once by a fault", async (t) => {
   const script = `${CONNECT}
     await zk.create("/latch", null, { mode: "container" });
     await zk.delete(await zk.create("/latch/a"));
@@ -168,7 +172,7 @@ test.concurrent("chaos: empty containers go within a session timeout, or at once
   expect(await invoke(t, words, script).ends(0)).toContain("Faults struck: 1 container-removal.");
 });
 
-test.concurrent("chaos: time spent under a fault does not count towards the run's timeout", async (t) => {
+fullTest.concurrent("chaos: time spent under a fault does not count towards the run's timeout", async (t) => {
   const expire = { when: { says: "exists", to: "client1", nth: 1 }, fault: { kind: "expire", host: "client1" } };
   const script = `while (await zk.exists("/").then(() => true, ({ message }) => !message.includes("SESSIONEXPIRED")));`;
   const output = await start(t, ["--session-timeout", "7000", "--timeout", "6", ...CLIENT], script, [expire]).ends(0);
@@ -186,7 +190,7 @@ test.concurrent("chaos: a pause also stops a descendant process in another Unix 
   expect(output).not.toContain("out of reach");
 });
 
-test.concurrent("chaos: a pause spares unrelated processes, and is not counted as injected", async (t) => {
+fullTest.concurrent("chaos: a pause spares unrelated processes, and is not counted as injected", async (t) => {
   const script = `
     fs.writeFileSync("draft", JSON.stringify(process.env));
     fs.renameSync("draft", "env");
@@ -222,10 +226,12 @@ const DAEMON = `
     await sleep(100);
   }`;
 
-test.concurrent.for([
-  { role: "naive", code: 1 },
-  { role: "correct", code: 0 },
-])("chaos: a $role SASL service runs for --duration, then --check judges it", async ({ role, code }, t) => {
+test.concurrent.for(
+  sample([
+    { role: "naive", code: 1 },
+    { role: "correct", code: 0 },
+  ]),
+)("chaos: a $role SASL service runs for --duration, then --check judges it", async ({ role, code }, t) => {
   const node = (as: string) => `"${process.execPath}" client.mjs ${as} @ZOOKEEPER_HOSTS@`;
   const services = ["--duration", "1", "--with", `${node("correct")}; true`, "--check", node("check")];
   const sasl = ["--set", `java.security.auth.login.config=${JAAS}`, "--set", "sessionRequireClientSASLAuth=true"];
@@ -245,7 +251,7 @@ test.concurrent.for([
   if (code === 0) expect(run.read("client2")).toMatch(/^127\.0\.0\.1:\d+$/);
 });
 
-test.concurrent(
+fullTest.concurrent(
   "chaos: a --with service that exits non-zero on SIGTERM fails the run; clients that end early get a warning",
   async (t) => {
     const script = `if (client === "client2") {
@@ -262,7 +268,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("chaos: a command may delete --out; its open session ends before --check", async (t) => {
+fullTest.concurrent("chaos: a command may delete --out; its open session ends before --check", async (t) => {
   const script = `
     if (client === "check") process.exit((await zk.exists("/lock")) ? 4 : 0);
     fs.rmSync("out", { recursive: true });
@@ -272,7 +278,7 @@ test.concurrent("chaos: a command may delete --out; its open session ends before
   expect(JSON.parse(run.read("out", "report.json"))).toMatchObject({ finished: true, passed: 1 });
 });
 
-test.concurrent("chaos: a service that ignores SIGTERM counts as hung; a busy port is an error", async (t) => {
+fullTest.concurrent("chaos: a service that ignores SIGTERM counts as hung; a busy port is an error", async (t) => {
   const port = await freePort();
   const words = ["--port", `${port}`, "--duration", "1", "--timeout", "6", ...CLIENT];
   const script = `process.on("SIGTERM", () => {}); await connect("127.0.0.1:${port}"); await sleep(100_000)`;
@@ -284,21 +290,26 @@ test.concurrent("chaos: a service that ignores SIGTERM counts as hung; a busy po
   expect(await invoke(t, words, script, []).ends(1)).toContain("client1 did not exit on SIGTERM within 6 s");
 });
 
-test.concurrent.for<[string[], string | RegExp]>([
-  [[], "missing command"],
-  [["--", "./absent"], "cannot run ./absent: command not found"],
-  [["--", "./s.json"], "not an executable file"],
-  [["--", "echo hello"], "no shell is used"],
-  [["--schedule", "absent.json", "--", "true"], "schedule absent.json: no such file"],
-  [["--set", "enforceQuotas=true", "--", "true"], "--set enforceQuotas: unknown key; did you mean enforceQuota?"],
-  [["--port", "65535", "--with", "true", "--", "true"], "2 ports are needed"],
-  [["--", "true"], "client1 never connected."],
-  [["--", "sh", "-c", "echo no module; exit 3"], /never connected \(client1 exited with code 3\).*\n.*no module/],
-])("chaos: the arguments %j give exit code 2 and the reason", async ([words, complaint], t) => {
+test.concurrent.for<[string[], string | RegExp]>(
+  sample(
+    [
+      [[], "missing command"],
+      [["--", "./absent"], "cannot run ./absent: command not found"],
+      [["--", "./s.json"], "not an executable file"],
+      [["--", "echo hello"], "no shell is used"],
+      [["--schedule", "absent.json", "--", "true"], "schedule absent.json: no such file"],
+      [["--set", "enforceQuotas=true", "--", "true"], "--set enforceQuotas: unknown key; did you mean enforceQuota?"],
+      [["--port", "65535", "--with", "true", "--", "true"], "2 ports are needed"],
+      [["--", "true"], "client1 never connected."],
+      [["--", "sh", "-c", "echo no module; exit 3"], /never connected \(client1 exited with code 3\).*\n.*no module/],
+    ],
+    4,
+  ),
+)("chaos: the arguments %j give exit code 2 and the reason", async ([words, complaint], t) => {
   expect(await start(t, words).ends(2)).toMatch(complaint);
 });
 
-test.concurrent("two chaos commands run at once; each client gets own ports and exact arguments", async (t) => {
+fullTest.concurrent("two chaos commands run at once; each client gets own ports and exact arguments", async (t) => {
   const words = ["a b", "$HOME", "*", "; false", "", "--seed", "--"];
   const script = `await zk.create("/" + client); fs.writeFileSync(client, JSON.stringify([ZOOKEEPER_HOSTS, process.argv.slice(2)]))`;
   const both = [1, 2].map(() => start(t, ["--clients", "2", "--servers", "3", ...CLIENT, ...words], script));
@@ -342,20 +353,20 @@ test.concurrent("chaos: a killed client leaves its critical sections and is rest
   expect(await run.ends(0)).toMatch(/1 crash[^]*entered 2 times/);
 });
 
-test.concurrent.for([
-  { grace: "60000", stays: 0, code: 0 },
-  { grace: "50", stays: 60_000, code: 1 },
-])("chaos: a resumed lock holder fails only if $stays ms exceeds --grace $grace", async ({ grace, stays, code }, t) => {
-  const script = `
+test.concurrent.for([...fullOnly({ grace: "60000", stays: 0, code: 0 }), { grace: "50", stays: 60_000, code: 1 }])(
+  "chaos: a resumed lock holder fails only if $stays ms exceeds --grace $grace",
+  async ({ grace, stays, code }, t) => {
+    const script = `
     if (client === "client2") while ((await api("/state")).struck.length === 0) await sleep(20);
     if ((await api("/enter", { client, section: "s" })).error) process.exit(3);
     if (client === "client1") ${PAUSE}; else await api("/heal", {});
     await sleep(${stays})`;
-  const output = await start(t, ["--clients", "2", "--grace", grace, ...CLIENT], script).ends(code);
-  expect(output.includes('are both in "s"')).toBe(code === 1);
-});
+    const output = await start(t, ["--clients", "2", "--grace", grace, ...CLIENT], script).ends(code);
+    expect(output.includes('are both in "s"')).toBe(code === 1);
+  },
+);
 
-test.concurrent("chaos: Ctrl-C during shrinking keeps the saved failure", async (t) => {
+fullTest.concurrent("chaos: Ctrl-C during shrinking keeps the saved failure", async (t) => {
   const run = start(
     t,
     ["--shrink-seconds", "90", ...CLIENT],

@@ -1,6 +1,7 @@
 /** What `vivarium chaos` finds, whom it blames, and which evidence it keeps. */
 import { expect, test } from "vitest";
 import { CLIENT, CONNECT, invoke } from "./invoke.ts";
+import { fullTest } from "../../support/size.ts";
 
 const ONCE = ["--shrink-seconds", "0", "--repeat", "0"];
 const RETRY = `const retry = (call) => call().catch((error) => {
@@ -28,19 +29,19 @@ test.concurrent("chaos: a run that fails after an election without a fault is re
   expect(incidents).toContainEqual(expect.objectContaining({ kind: "election", cause: null }));
 });
 
-test.concurrent("chaos: a server that stalls in every attempt gives an error, and no failure", async (t) => {
+fullTest.concurrent("chaos: a server that stalls in every attempt gives an error, and no failure", async (t) => {
   const run = invoke(t, flags("--session-timeout 2000"), CONNECT + STALL);
   expect(await run.ends(2)).toMatch(/may be too busy.*--session-timeout/);
   expect(JSON.parse(run.read("out", "report.json"))).toMatchObject({ finished: false, failures: [] });
 });
 
-test.concurrent("chaos: a command that starves its session is blamed", async (t) => {
+fullTest.concurrent("chaos: a command that starves its session is blamed", async (t) => {
   const script = `${CONNECT} Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 7000); process.exit(1)`;
   const output = await invoke(t, flags("--session-timeout 4000"), script).ends(1);
   expect(output).toMatch(/client1 expired, because that client had stopped sending[^]*broken by itself/);
 });
 
-test.concurrent("chaos: a pass warns of a short section, and its remedy finds the second holder", async (t) => {
+fullTest.concurrent("chaos: a pass warns of a short section, and its remedy finds the second holder", async (t) => {
   const holder = (ms) => `
     fs.writeFileSync(process.env.VIVARIUM_RUN_DIR + "/" + client, "");
     while (fs.readdirSync(process.env.VIVARIUM_RUN_DIR).length < 2) await sleep(10);
@@ -65,7 +66,7 @@ test.concurrent("chaos: a fault strikes the copy that leads, although another on
   expect(output).toMatch(/client2 exited[^]*queued twice[^]*to any copy/);
 });
 
-test.concurrent("chaos: the first long fault strikes a client while it waits on a watch", async (t) => {
+fullTest.concurrent("chaos: the first long fault strikes a client while it waits on a watch", async (t) => {
   const script = `${CONNECT}
     for (const name of "abcdefgh") await zk.create("/" + name);
     await zk.exists("/go", { watch() {} });
@@ -80,14 +81,14 @@ test.concurrent("chaos: crash restarts a command while its old session still own
   expect(await invoke(t, flags("--faults crash --runs 1"), script).ends(1)).toMatch(/1 crash[^]*NODEEXISTS/);
 });
 
-test.concurrent("chaos: down-at-start keeps a command from its first session, and ends that note", async (t) => {
+fullTest.concurrent("chaos: down-at-start keeps a command from its first session, and ends that note", async (t) => {
   const script = `while (!(await session().catch(() => {})));`;
   const run = invoke(t, flags("--faults down-at-start --runs 1 --session-timeout 2000"), script);
   expect(await run.ends(0)).toContain("Faults struck: 1 down-at-start.");
   expect(JSON.parse(run.read("out", "report.json")).notes).toEqual([expect.stringContaining("--faults crash")]);
 });
 
-test.concurrent("chaos: the first failure is kept and shown when shrinking moves to another bug", async (t) => {
+fullTest.concurrent("chaos: the first failure is kept and shown when shrinking moves to another bug", async (t) => {
   const script = `${CONNECT} ${RETRY} ${QUEUE}
     await zk.setData("/", "done").catch(() => console.log("no retry", process.exitCode = 1))`;
   const fault = { kind: "cut", from: "client1", to: "servers", how: "reset" };
@@ -99,7 +100,7 @@ test.concurrent("chaos: the first failure is kept and shown when shrinking moves
   expect(run.saved("client1.log")).not.toContain("queued twice");
 });
 
-test.concurrent("chaos: a shortened log keeps its end, says so, and names its file", async (t) => {
+fullTest.concurrent("chaos: a shortened log keeps its end, says so, and names its file", async (t) => {
   const script = `${CONNECT}
     const steps = Array.from({ length: 5000 }, (_, i) => "step " + i + " ".repeat(1000) + "\\n").join("");
     await new Promise((done) => process.stdout.write(steps + "job 2 was lost\\n" + "dropped\\n".repeat(25), done));

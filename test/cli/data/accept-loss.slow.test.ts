@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { ADMIN, eventually, leaderFirst, Site, startAll, startThree, threeSites } from "../../net/site.ts";
 import { COMMAND } from "../../support/project.ts";
-import { fullTest } from "../../support/size.ts";
+import { fullTest, sample } from "../../support/size.ts";
 
 /** `line` is what an operator would paste into a shell. */
 function run(line: string): Promise<{ code: unknown; output: string }> {
@@ -65,7 +65,7 @@ async function withOneSurvivor(): Promise<Site[]> {
 }
 const onSite = (site: Site, rest: string) => run(`cd ${JSON.stringify(site.root)} && vivarium ${rest}`);
 
-test("the command names the member that is absent, whether it is refused or taken", async () => {
+fullTest("the command names the member that is absent, whether it is refused or taken", async () => {
   const [survivor, emptied, absent] = (await withOneSurvivor()) as [Site, Site, Site];
   for (const site of [survivor, emptied]) await site.start();
   const { command } = await waitOf(survivor);
@@ -74,7 +74,7 @@ test("the command names the member that is absent, whether it is refused or take
   expect(await run(command)).toEqual({ code: 0, output });
 });
 
-test("a restart of an empty ensemble makes no choice, and the command says only what it knows", async () => {
+fullTest("a restart of an empty ensemble makes no choice, and the command says only what it knows", async () => {
   const sites = await withOneSurvivor();
   const [survivor, ...emptied] = sites as [Site, Site, Site];
   await leaderFirst(await startAll(emptied));
@@ -91,11 +91,13 @@ test("a restart of an empty ensemble makes no choice, and the command says only 
   expect(await (await emptied[0].connect()).exists("/kept")).toBeTruthy();
 });
 
-test.each([
-  ["pending: server 3 still has the other side's data", "The outcome is not known yet: server 3 still has"],
-  ["not done: the member has restarted", "The request has not taken effect: the member has restarted"],
-  ["refused: the request is malformed", "The outcome is not known yet: the member runs a release before 0.5.0"],
-])("after the answer %j, the command says what remains to be done", async (answer, printed) => {
+test.each(
+  sample([
+    ["pending: server 3 still has the other side's data", "The outcome is not known yet: server 3 still has"],
+    ["not done: the member has restarted", "The request has not taken effect: the member has restarted"],
+    ["refused: the request is malformed", "The outcome is not known yet: the member runs a release before 0.5.0"],
+  ]),
+)("after the answer %j, the command says what remains to be done", async (answer, printed) => {
   const [site] = (await withOneSurvivor()) as [Site];
   const member = setInterval(() => {
     if (!fs.existsSync(site.path("data/accept-loss"))) return;
@@ -210,36 +212,39 @@ test("a member filled from a backup and restarted before it joins archives that 
   expect(names.filter((name) => /damaged|log\.1$/.test(name))).toEqual([expect.stringMatching(/^set-aside.*log\.1$/)]);
 });
 
-test("beside a backup of a later epoch on one member, the command has to name a side, and may name the others'", async () => {
-  const sites = await startThree(...ADMIN, "tickTime=200", "initLimit=100");
-  const [seeded, ...old] = sites as [Site, Site, Site];
-  const stopAll = () => Promise.all(sites.map((site) => site.server.stop()));
-  await (await seeded.connect()).create("/early");
-  await stopAll();
-  for (const site of old) fs.cpSync(site.path("data"), site.path("older"), { recursive: true });
-  // The stop itself may begin an epoch.
-  for (const path of ["/late", "/later"]) {
-    await leaderFirst(await Promise.all(sites.map((site) => site.start())));
-    await (await seeded.connect()).create(path);
+fullTest(
+  "beside a backup of a later epoch on one member, the command has to name a side, and may name the others'",
+  async () => {
+    const sites = await startThree(...ADMIN, "tickTime=200", "initLimit=100");
+    const [seeded, ...old] = sites as [Site, Site, Site];
+    const stopAll = () => Promise.all(sites.map((site) => site.server.stop()));
+    await (await seeded.connect()).create("/early");
     await stopAll();
-  }
-  for (const name of fs.readdirSync(seeded.path("data/version-2")))
-    if (!/^(snapshot|log)\./.test(name)) fs.rmSync(seeded.path(`data/version-2/${name}`));
-  await seeded.start();
-  for (const site of old) {
-    fs.rmSync(site.path("data"), { recursive: true });
-    fs.renameSync(site.path("older"), site.path("data"));
-    await site.start();
-  }
-  const commands = await eventually(async () => {
-    const offers = [...(await waitOf(old[0])).reason.matchAll(/run "(.*?)"/g)].map(([, command]) => command);
-    expect(offers).toHaveLength(2);
-    return offers;
-  });
-  const unnamed = await onSite(old[0], "data accept-loss zoo.cfg");
-  expect(unnamed).toEqual({ code: 1, output: expect.stringContaining("name one with --copy") });
-  expect((await run(commands[1])).code).toBe(0);
-  await leaderFirst(sites);
-  expect((await (await seeded.connect()).getChildren("/")).toSorted()).toEqual(["early", "zookeeper"]);
-  expect(fs.readdirSync(seeded.path("data"))).toContainEqual(expect.stringMatching(/^set-aside/));
-});
+    for (const site of old) fs.cpSync(site.path("data"), site.path("older"), { recursive: true });
+    // The stop itself may begin an epoch.
+    for (const path of ["/late", "/later"]) {
+      await leaderFirst(await Promise.all(sites.map((site) => site.start())));
+      await (await seeded.connect()).create(path);
+      await stopAll();
+    }
+    for (const name of fs.readdirSync(seeded.path("data/version-2")))
+      if (!/^(snapshot|log)\./.test(name)) fs.rmSync(seeded.path(`data/version-2/${name}`));
+    await seeded.start();
+    for (const site of old) {
+      fs.rmSync(site.path("data"), { recursive: true });
+      fs.renameSync(site.path("older"), site.path("data"));
+      await site.start();
+    }
+    const commands = await eventually(async () => {
+      const offers = [...(await waitOf(old[0])).reason.matchAll(/run "(.*?)"/g)].map(([, command]) => command);
+      expect(offers).toHaveLength(2);
+      return offers;
+    });
+    const unnamed = await onSite(old[0], "data accept-loss zoo.cfg");
+    expect(unnamed).toEqual({ code: 1, output: expect.stringContaining("name one with --copy") });
+    expect((await run(commands[1])).code).toBe(0);
+    await leaderFirst(sites);
+    expect((await (await seeded.connect()).getChildren("/")).toSorted()).toEqual(["early", "zookeeper"]);
+    expect(fs.readdirSync(seeded.path("data"))).toContainEqual(expect.stringMatching(/^set-aside/));
+  },
+);

@@ -7,6 +7,7 @@ import { formatSession } from "../../../core/base/ids.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { Site } from "../../net/site.ts";
 import { COMMAND } from "../../support/project.ts";
+import { fullTest } from "../../support/size.ts";
 
 const subtree = (root, children) => [...Array.from({ length: children }, (_, i) => `${root}/${i}`), root];
 
@@ -38,7 +39,7 @@ test("history: the summary offers no export for the releases of locks", async ()
   expect(stderr.match(/(?<=--deleted-by )\w+/g).map(BigInt)).toEqual([operator.session.id]);
 });
 
-test("export: --deleted-by refuses more nodes than the heap holds", async () => {
+fullTest("export: --deleted-by refuses more nodes than the heap holds", async () => {
   const site = await new Site("forceSync=no").start();
   const zk = await site.connect();
   await zk.create("/app");

@@ -67,7 +67,7 @@ const application = fc.record({
 });
 const drill = fc.tuple(fc.array(application, { minLength: 8, maxLength: 12 }), fc.array(fc.nat(25), { maxLength: 3 }));
 
-test.each(fc.sample(drill, { seed: 1, numRuns: sized(3, 25) }))(
+test.each(fc.sample(drill, { seed: 1, numRuns: sized(1, 25) }))(
   "after an undo no job is lost or doubled, every ACL and value is right, and no number is given out again (%#)",
   async (plans, interruptions) => {
     const { zk, shell, run, hosts, directory, text: valueOf } = await setUp();
@@ -128,7 +128,7 @@ test.each(fc.sample(drill, { seed: 1, numRuns: sized(3, 25) }))(
 
 const unlessDenied = (error) => expect(error.code).toBe("NOAUTH");
 const walks = fc
-  .sample(drill, { seed: 2, numRuns: sized(2, 24) })
+  .sample(drill, { seed: 2, numRuns: sized(1, 24) })
   .map((one, i) => [i % 2 ? "opens" : "closes", ...one]);
 
 test.each(walks)(

@@ -12,6 +12,7 @@ import { encodeImage } from "../../../net/backup/image.ts";
 import { connect, startServer } from "../../../net/index.ts";
 import { runVivarium } from "../../support/launch.ts";
 import { ROOT } from "../../support/project.ts";
+import { fullOnly } from "../../support/size.ts";
 
 const FIXTURES = path.join(ROOT, "test/compat/fixtures");
 
@@ -47,7 +48,7 @@ test("an export that the files do not prove is refused with their range, and wri
   const { dataDir, file } = directory();
   for (const name of ["snapshot.0", "log.1"]) fs.rmSync(file(name));
   const out = path.join(dataDir, "out.jsonl");
-  for (const at of ["0x3", "0x99", "2001-01-01 12:00", "now"]) {
+  for (const at of ["0x3", ...fullOnly("0x99", "2001-01-01 12:00"), "now"]) {
     const { status, stderr } = data("export", dataDir, "/app", "--at", at, "--out", out);
     expect([status, stderr]).toEqual([1, expect.stringMatching(/They cover 0x7 to 0xb at /)]);
   }

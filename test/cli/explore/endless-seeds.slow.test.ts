@@ -35,7 +35,7 @@ async function looping() {
   return { command, pid, isGone };
 }
 
-test("explore: a seed that aborts V8 is named and reported, and --keep-going runs the later seeds", async () => {
+fullTest("explore: a seed that aborts V8 is named and reported, and --keep-going runs the later seeds", async () => {
   const { code, out, err } = await run("seed array", `explore ${QUICK} --seeds 3 --workers 1 --keep-going --out abort`);
   expect(code).toBe(1);
   expect(out).toContain(

@@ -8,7 +8,7 @@ import type { CampaignReport } from "../../../sim/explore/report.ts";
 import { Process } from "../../interop/support/processes.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
-import { fullTest, sized } from "../../support/size.ts";
+import { fullTest, sample, sized } from "../../support/size.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-explore-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
@@ -40,7 +40,7 @@ fullTest("explore: worker threads give the same result as the main thread", asyn
   expect(hashOf(main)).toBe(hashOf(threads));
 });
 
-test("explore: a shard of the seeds resumes where it stopped, and shard reports can be merged", async () => {
+fullTest("explore: a shard of the seeds resumes where it stopped, and shard reports can be merged", async () => {
   const [whole] = await Promise.all([
     exploreAny("--seeds", "5", "--workers", "0"),
     exploreAny("--seeds", "5", "--workers", "0", "--shard", "1/2", "--out", "one"),
@@ -104,7 +104,7 @@ test("explore: a failure is printed, saved as a scenario, and reproduced by the 
   expect(reportIn("found")).toMatchObject({ finished: false, failures: [{ invariant: "Q1", times: 1 }] });
 });
 
-test("explore: with --keep-going the first failure of each kind is saved, and the others are counted", async () => {
+fullTest("explore: with --keep-going the first failure of each kind is saved, and the others are counted", async () => {
   const { code, out } = await explore(
     "--mutant",
     "commit-without-quorum",
@@ -179,8 +179,9 @@ test("explore: invalid input prints one sentence, exits with 2, and overwrites n
       fs.readdirSync(path.join(root, name)).map((file) => [file, fs.readFileSync(path.join(root, name, file), "utf8")]),
     );
   const before = files();
-  const answers = await Promise.all(unusable.map(([args]) => explore(...args.split(" "))));
-  unusable.forEach(([args, complaint], i) => {
+  const cases = sample(unusable, 6);
+  const answers = await Promise.all(cases.map(([args]) => explore(...args.split(" "))));
+  cases.forEach(([args, complaint], i) => {
     const { code, out, err } = answers[i]!;
     expect({ args, code, out }).toEqual({ args, code: 2, out: "" });
     expect(err).toContain(complaint);

@@ -102,13 +102,13 @@ test.each<[string, Partial<ReplayOptions>, string]>([
   ["none.json", {}, "cannot read none.json: ENOENT"],
   ["1", { mutant: ["diff-wen-absent"] }, "unknown planted bug diff-wen-absent; is it diff-when-absent?"],
   ["1", { only: ["crush"] }, '--only: "crush" is neither a host, like server1, nor one of crash'],
-  ["1", { only: ["server9"] }, "--only: there is no server9; there are server1"],
+  ["two-leaders", { only: ["server9"] }, "--only: there is no server9; there are server1"],
   ["two-leaders", { servers: [5, 5] }, "--servers, --set and fault kinds in --only apply to seeds"],
   ["two-leaders", { only: ["crash"] }, "two-leaders defines its own"],
-  ["1", { slower: 2 }, "--slower is for --real"],
-  ["1", { keep: true }, "--keep is for --real"],
-  ["1", { from: 9, until: 2 }, "--from 9 comes after --until 2"],
-  ["1", { save: "/no/such/place.json" }, "cannot write /no/such/place.json"],
+  ["two-leaders", { slower: 2 }, "--slower is for --real"],
+  ["two-leaders", { keep: true }, "--keep is for --real"],
+  ["two-leaders", { from: 9, until: 2 }, "--from 9 comes after --until 2"],
+  ["two-leaders", { save: "/no/such/place.json" }, "cannot write /no/such/place.json"],
 ])("replay: refuses %s %j, with the reason", async (what, options, reason) => {
   expect(await run(what, options)).toBe(2);
   expect(err).toContain(reason);

@@ -5,6 +5,7 @@ import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { run } from "../../interop/support/processes.ts";
 import { COMMAND } from "../../support/project.ts";
+import { fullTest } from "../../support/size.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-skipped-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));
@@ -46,7 +47,7 @@ test("an unmet expectation is skipped, the invariants are checked, and a pass is
   expect(junit).toMatch(/failures="0" errors="0" skipped="1"[^]*<skipped message=".*BADVERSION.*left out/);
 });
 
-test("--require-faults fails it, even if the fault is optional", { timeout }, async () => {
+fullTest("--require-faults fails it, even if the fault is optional", { timeout }, async () => {
   const { code, output, junit } = await replay([scenario({ ...CUT, optional: true })], "--require-faults");
   expect(code, output).toBe(1);
   expect(junit).toContain('<failure type="--require-faults"');

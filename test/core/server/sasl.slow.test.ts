@@ -13,6 +13,7 @@ import { Peer } from "../../../core/server/exported/peer.ts";
 import { AuthenticatedPeer } from "../../../core/server/quorum-auth/authenticated-peer.ts";
 import { DIGEST_TOOLS } from "../../../net/sasl/digest-tools.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
+import { sample } from "../../support/size.ts";
 
 /** The steps of a rolling upgrade, and a server with the wrong password. */
 type Stage = "off" | "accepts" | "sends" | "requires" | "wrong";
@@ -106,12 +107,14 @@ function run(seed: number, stages: Stage[]) {
   return ensemble.world.hash;
 }
 
-test.each<Stage[]>([
-  ["requires", "requires", "requires"],
-  ["off", "accepts", "accepts"],
-  ["accepts", "sends", "sends"],
-  ["sends", "sends", "requires"],
-])("SASL: servers (%s, %s, %s) recover; the client logs in again on each connection", (...stages) => {
+test.each<Stage[]>(
+  sample([
+    ["requires", "requires", "requires"],
+    ["off", "accepts", "accepts"],
+    ["accepts", "sends", "sends"],
+    ["sends", "sends", "requires"],
+  ]),
+)("SASL: servers (%s, %s, %s) recover; the client logs in again on each connection", (...stages) => {
   expect(run(1, stages)).toBe(run(1, stages));
   for (let seed = 2; seed <= 12; seed++) run(seed, stages);
 });

@@ -7,6 +7,7 @@ import { fourLetterWord, freePort, Process, run } from "../../interop/support/pr
 import { testWith } from "../../support/features.ts";
 import { COMMAND, ROOT } from "../../support/project.ts";
 import { eventually, Site } from "../site.ts";
+import { fullTest } from "../../support/size.ts";
 
 const test = testWith("a POSIX shell", "symbolic links");
 const ENTRY_POINT = `${ROOT}/deploy/entrypoint.sh`;
@@ -65,7 +66,7 @@ test.each([
   expect(await server.stop()).toBe(0);
 });
 
-test("the start and doctor name a variable that would restrict access, and one with an invalid value", async () => {
+fullTest("the start and doctor name a variable that would restrict access, and one with an invalid value", async () => {
   for (const [name, value] of Object.entries({ ZOO_ENABLE_AUTH: "yes", ZOO_PORT_NUMBER: "x" })) {
     const { site, start } = container({ ZOO_PORT_NUMBER: "0", ZOO_CFG_clientPortAddress: "127.0.0.1", [name]: value });
     const server = start(ENTRY_POINT);

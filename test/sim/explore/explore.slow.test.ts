@@ -13,8 +13,9 @@ import {
 } from "../../../sim/index.ts";
 import { withRemovals } from "../../../sim/explore/draw-removals.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
+import { sized } from "../../support/size.ts";
 
-const SEEDS = 25;
+const SEEDS = sized(10, 25);
 
 test("random fault schedules violate no invariant", () => {
   const premises = new Map<string, number>();

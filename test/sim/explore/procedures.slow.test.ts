@@ -4,7 +4,7 @@ import type { MutantName } from "../../../core/mutants.ts";
 import { exploreSeed, scenarioOf } from "../../../sim/explore/explore-seed.ts";
 import { PROCEDURES } from "../../../sim/explore/procedures.ts";
 import { readScenario, writeScenario } from "../../../sim/index.ts";
-import { sized } from "../../support/size.ts";
+import { sample, sized } from "../../support/size.ts";
 
 const SEEDS_EACH = sized(1, 3);
 const DRAWN = Array.from({ length: 1500 }, (_, i) => scenarioOf(i + 1, {}));
@@ -15,7 +15,7 @@ test("about one seed in eight generates an operator procedure, and each is a val
   for (const one of procedures) expect(readScenario(writeScenario(one))).toEqual(one);
 });
 
-test.each(Object.keys(PROCEDURES))("the operator procedure %s is safe under faults", (kind) => {
+test.each(sample(Object.keys(PROCEDURES), 3))("the operator procedure %s is safe under faults", (kind) => {
   const own = DRAWN.filter(({ procedure }) => procedure?.kind === kind).slice(0, SEEDS_EACH);
   const outcomes = own.map(({ seed }) => exploreSeed(seed, {}));
   expect(outcomes.map(({ violation }) => violation)).toEqual(Array.from({ length: SEEDS_EACH }));

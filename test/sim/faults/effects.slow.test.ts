@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { drawScenario, runScenario } from "../../../sim/index.ts";
-import { fullOnly } from "../../support/size.ts";
+import { sized } from "../../support/size.ts";
 
-const [SEEDS = 20] = fullOnly(120);
+const SEEDS = sized(10, 120);
 
 /** Every packet that a client has received, with its time. The checks of liveness depend on the schedule, so they are off. */
 function observe(scenario) {

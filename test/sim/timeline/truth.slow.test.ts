@@ -56,7 +56,7 @@ test("a timeline states every write's outcome, watch event, leader and reconfig 
       else if (outcome !== "OK" && txn.type === OpCode.multi) seen.add("failed multi");
     }
   });
-  fc.assert(property, { numRuns: sized(20, 60), seed: 1, endOnFailure: true });
+  fc.assert(property, { numRuns: sized(8, 60), seed: 1, endOnFailure: true });
   expect(seen).toEqual(new Set(["reconfig", "no reply", "failed multi"]));
 });
 

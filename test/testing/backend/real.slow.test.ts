@@ -8,6 +8,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { always, exclusive, noOrphans, simulate, SimulationError } from "../../../testing/index.ts";
 import { makeRunDirectory } from "../../../real/servers/run-directory.ts";
 import { lostReplyAndCrashes } from "../../support/lost-reply-and-crashes.ts";
+import { fullTest, sample } from "../../support/size.ts";
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -50,16 +51,19 @@ test("real servers: a warning names only the saved fault that does not strike", 
   expect(warnings.join()).not.toContain("/job");
 });
 
-test.each(["server1", "leader"])("real servers: a cut to %s at a reply loses it, whichever server sends it", (to) => {
-  const when = { process: "ann", passes: "reply to create /job", nth: 1 };
-  const faults = [{ when, fault: { kind: "cut", from: "ann", to, how: "reset" } } as const];
-  return simulate({ real: "vivarium", servers: 2, faults }, (world) => {
-    world.process("ann", async ({ connect }) => {
-      const zk = await connect({ hosts: to === "leader" ? world.leader! : "server2" });
-      await expect(zk.create("/job")).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
+test.each(sample(["server1", "leader"]))(
+  "real servers: a cut to %s at a reply loses it, whichever server sends it",
+  (to) => {
+    const when = { process: "ann", passes: "reply to create /job", nth: 1 };
+    const faults = [{ when, fault: { kind: "cut", from: "ann", to, how: "reset" } } as const];
+    return simulate({ real: "vivarium", servers: 2, faults }, (world) => {
+      world.process("ann", async ({ connect }) => {
+        const zk = await connect({ hosts: to === "leader" ? world.leader! : "server2" });
+        await expect(zk.create("/job")).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
+      });
     });
-  });
-});
+  },
+);
 
 test("real servers: a violation is reported with a timeline", async () => {
   const failed = simulate({ name: "naive", real: "vivarium", faults: [] }, (world) => {
@@ -101,25 +105,29 @@ test("an invalid VIVARIUM_REAL or VIVARIUM_APACHE is refused, with the valid val
   );
 });
 
-test("real servers: the tree stays readable while all are down, and a process can be killed before it starts", async () => {
-  const failed = simulate({ real: "vivarium", faults: [] }, async (world) => {
-    let isThere = false;
-    always(world, "/left stays", () => !isThere || world.tree("/left").has("/left"));
-    noOrphans(world, "/", 500);
-    const ann = world.process("ann", async ({ connect, now }) => {
-      const began = now();
-      await (await connect()).create("/left");
-      isThere = true;
-      return began;
+fullTest(
+  "real servers: the tree stays readable while all are down, and a process can be killed before it starts",
+  async () => {
+    const failed = simulate({ real: "vivarium", faults: [] }, async (world) => {
+      let isThere = false;
+      always(world, "/left stays", () => !isThere || world.tree("/left").has("/left"));
+      noOrphans(world, "/", 500);
+      const ann = world.process("ann", async ({ connect, now }) => {
+        const began = now();
+        await (await connect()).create("/left");
+        isThere = true;
+        return began;
+      });
+      const began = performance.now();
+      ann.crash(500);
+      expect((await ann.done) - began).toBeGreaterThan(490);
+      for (const server of world.servers) world.crash(server, 1000);
+      await world.sleep(100);
     });
-    const began = performance.now();
-    ann.crash(500);
-    expect((await ann.done) - began).toBeGreaterThan(490);
-    for (const server of world.servers) world.crash(server, 1000);
-    await world.sleep(100);
-  });
-  await expect(failed).rejects.toThrow("no orphans below /: /left is still there");
-}, 60_000);
+    await expect(failed).rejects.toThrow("no orphans below /: /left is still there");
+  },
+  60_000,
+);
 
 test("real servers: a fault for an unknown host fails the test", async () => {
   const fault = { kind: "pause", host: "an", lasts: 5 } as const;

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { Environment, World } from "../../../testing/index.ts";
 import { always, eventually, never, simulate } from "../../../testing/index.ts";
 import { failureOf, ONCE } from "../failure.ts";
+import { sample } from "../../support/size.ts";
 
 /** The causes of the failure, beside a process that makes unrelated requests all the time. */
 async function causesOf(body: (world: World) => unknown, seed = 1) {
@@ -138,11 +139,13 @@ test("a lost connection in the body: the request that lost it", async () => {
   expect(causes.filter((cause) => !cause.endsWith("are reset."))).toEqual(matching(/^test creates \/a: .*reply/));
 });
 
-test.each([
-  ["committed", (zk) => zk.setData("/owner", "cy")],
-  ["refused with BADVERSION", (zk) => zk.setData("/owner", "ann", { version: 7 })],
-  ["refused with NONODE in operation 2", (zk) => zk.transaction().setData("/owner", "ann").delete("/none").commit()],
-])("a write that lost its reply is listed as %s", async (outcome, write) => {
+test.each(
+  sample([
+    ["committed", (zk) => zk.setData("/owner", "cy")],
+    ["refused with BADVERSION", (zk) => zk.setData("/owner", "ann", { version: 7 })],
+    ["refused with NONODE in operation 2", (zk) => zk.transaction().setData("/owner", "ann").delete("/none").commit()],
+  ]),
+)("a write that lost its reply is listed as %s", async (outcome, write) => {
   const causes = await causesOf((world) => {
     world.process("ann", async ({ connect }) => {
       const zk = await connect();

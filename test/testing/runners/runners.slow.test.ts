@@ -1,6 +1,6 @@
 /** What only a test runner of its own can show: the end of a test or a file, a file's first wait, and missing internals. */
 import { expect, test } from "vitest";
-import { fullOnly } from "../../support/size.ts";
+import { fullOnly, fullTest } from "../../support/size.ts";
 import { userProject } from "../../support/user-project.ts";
 
 const { write, node } = userProject();
@@ -102,7 +102,7 @@ test("vitest: a file's first vi.waitFor repeats exactly, and a condition may use
   expect(node(`${VITEST} first.test.mjs`)).not.toContain("behaved differently");
 });
 
-test("vitest: a missing internal is named, and a true condition still passes", () => {
+fullTest("vitest: a missing internal is named, and a true condition still passes", () => {
   write("main.mjs", "export default ({ sleep }) => sleep(1);");
   write(
     "internals.test.mjs",
@@ -171,7 +171,7 @@ test.each(["threads", ...fullOnly("forks")])("vitest with %s: findings show alth
   expectFindings(node(`${VITEST} silent.test.mjs --silent=passed-only --pool ${pool}`, 1));
 });
 
-test("jest: findings show although the console is hidden", () => {
+fullTest("jest: findings show although the console is hidden", () => {
   write(
     "silent.test.cjs",
     `const assert = require("node:assert");

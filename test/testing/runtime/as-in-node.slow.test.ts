@@ -148,7 +148,7 @@ test("a service neither ends nor changes the real process", () => {
   expect(node("settings.mjs")).toMatch(/^3 api died .*process\.abort\(\)/);
 });
 
-test.each([
+fullTest.each([
   [
     "vitest",
     "node_modules/vitest/vitest.mjs --watch --no-color --reporter=default watched.test",

@@ -9,6 +9,7 @@ import type { Environment, World } from "../../../testing/index.ts";
 import { eventually, exclusive, simulate } from "../../../testing/index.ts";
 import { kindOfText } from "../../../testing/runtime/points.ts";
 import { failAndReplay, messageOf, ONCE } from "../failure.ts";
+import { fullTest } from "../../support/size.ts";
 
 const DAEMON = { daemon: true, restartAfter: 100 };
 const DEFAULTS = { shrinkFor: 0 };
@@ -40,24 +41,27 @@ function unfenced(world: World) {
   for (const name of ["ann", "bob"]) world.process(name, main, DAEMON);
 }
 
-test("the search catches an unfenced leader by pausing it between two HTTP calls, and the run replays", async () => {
-  // The search is random, and any change of the recipes' timing changes what one seed finds.
-  const catching = [];
-  for (const seed of [1, 1001, 2001, 3001, 4001]) {
-    const run = simulate({ ...DEFAULTS, seed }, unfenced);
-    if (
-      await run.then(
-        () => false,
-        () => messageOf(run),
+fullTest(
+  "the search catches an unfenced leader by pausing it between two HTTP calls, and the run replays",
+  async () => {
+    // The search is random, and any change of the recipes' timing changes what one seed finds.
+    const catching = [];
+    for (const seed of [1, 1001, 2001, 3001, 4001]) {
+      const run = simulate({ ...DEFAULTS, seed }, unfenced);
+      if (
+        await run.then(
+          () => false,
+          () => messageOf(run),
+        )
       )
-    )
-      catching.push(seed);
-  }
-  expect(catching.length).toBeGreaterThanOrEqual(4);
-  const found = await failAndReplay(() => simulate({ ...DEFAULTS, seed: catching[0] }, unfenced));
-  expect(found.violation.property).toBe("unique numbers");
-  expect(fs.readFileSync(found.file!, "utf8")).toMatch(/"passes":"[^"]*(GET|POST) \//);
-});
+        catching.push(seed);
+    }
+    expect(catching.length).toBeGreaterThanOrEqual(4);
+    const found = await failAndReplay(() => simulate({ ...DEFAULTS, seed: catching[0] }, unfenced));
+    expect(found.violation.property).toBe("unique numbers");
+    expect(fs.readFileSync(found.file!, "utf8")).toMatch(/"passes":"[^"]*(GET|POST) \//);
+  },
+);
 
 test("the search catches a SIGTERM handler that releases its lock before its work has finished", async () => {
   const run = simulate(DEFAULTS, (world) => {
