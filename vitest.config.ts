@@ -1,17 +1,17 @@
 import { existsSync } from "node:fs";
-import { availableParallelism, totalmem } from "node:os";
+import { availableParallelism, tmpdir, totalmem } from "node:os";
 import path from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
 import { tuneForSimulations } from "./cli/workers/v8-flags.ts";
 import { LongTests } from "./test/support/long-tests.ts";
-import { checkPathOfCheckout, isolateEnvironment, workersFor } from "./test/support/machine.ts";
+import { checkPaths, isolateEnvironment, workersFor } from "./test/support/machine.ts";
 
 // The tests run in threads of this process, and most of their time goes to simulations.
 tuneForSimulations();
 
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
-checkPathOfCheckout(ROOT);
+checkPaths(ROOT, tmpdir());
 
 const SCRIPT = process.env["npm_lifecycle_event"] ?? "";
 /** .ci/run sets this. Other people's CI sets only `CI`. */

@@ -14,7 +14,8 @@ import { eventually, JAAS, QUORUM_SASL, threeSites } from "../net/site.ts";
 import type { Site } from "../net/site.ts";
 import { COMMAND, ROOT } from "../support/project.ts";
 
-const CERTIFICATES = path.join(ROOT, "test/net/certificates");
+/** Relative, because JVM flags are split at the spaces that the path of the checkout may have. */
+const CERTIFICATES = path.relative("", path.join(ROOT, "test/net/certificates"));
 const NOT_RUNNING = "Error contacting service. It is probably not running.\n";
 
 /** A configuration directory, with a link to the script as the image has one. */

@@ -42,7 +42,7 @@ afterAll(async () => {
 });
 
 async function client(hosts: string, options: ConnectOptions = {}): Promise<ZooKeeper> {
-  const zk = await connect(hosts, { connectTimeout: 2000, reconnectDelayMax: 5, ...options });
+  const zk = await connect(hosts, { connectTimeout: 30_000, reconnectDelayMax: 5, ...options });
   onTestFinished(() => zk.close());
   return zk;
 }
@@ -247,7 +247,7 @@ test("TLS takes Node's options: the server must be trusted, and the client can p
   await client("_zk._tcp.example", { tls: known, resolveSrv });
 
   const failure = (hosts: string, options: ConnectOptions): Promise<unknown> =>
-    client(hosts, { connectTimeout: 1000, ...options }).catch((error: unknown) => error);
+    client(hosts, { connectTimeout: 3000, ...options }).catch((error: unknown) => error);
   // Together, because each waits for its connect timeout.
   const failures = await Promise.all([
     failure(`localhost:${secure}`, { tls: {} }),
@@ -304,7 +304,7 @@ test.each([
 
 test("when no server can be reached, the error says why", async () => {
   const failure = async (hosts: string, options: ConnectOptions = {}): Promise<string> => {
-    const failed = client(hosts, { connectTimeout: 100, ...options });
+    const failed = client(hosts, { connectTimeout: 1000, ...options });
     return failed.then(
       () => "connected",
       (error: Error) => error.message,

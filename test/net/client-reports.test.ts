@@ -37,7 +37,7 @@ async function silentServer(): Promise<{ hosts: string; request: Promise<net.Soc
 test("logger: each failed attempt and the end are logged with their cause, also to facts that have only log", async () => {
   const hosts = await closedPort();
   const [logger, log] = [{ warn: vi.fn<(line: string) => void>(), error: vi.fn<() => void>() }, vi.fn<() => void>()];
-  await expect(connect(hosts, { ...FAST, connectTimeout: 200, logger, facts: { log } })).rejects.toThrow("refused");
+  await expect(connect(hosts, { ...FAST, connectTimeout: 1000, logger, facts: { log } })).rejects.toThrow("refused");
   const why = `the server refused the connection: connect ECONNREFUSED ${hosts}`;
   expect(logger.warn).toHaveBeenCalledWith(`ZooKeeper: connection attempt failed (server: ${hosts}, why: ${why})`);
   expect(log).toHaveBeenCalledWith("warn", "connection attempt failed", { server: hosts, why });
@@ -80,9 +80,9 @@ test("recipes without onError warn when a client gives up", async () => {
   const hosts = await closedPort();
   let opened = 0;
   const warnings = await warningsOf(async () => {
-    await using sessions = new Sessions(() => (opened++, connect(hosts, { ...FAST, connectTimeout: 100 })));
+    await using sessions = new Sessions(() => (opened++, connect(hosts, { ...FAST, connectTimeout: 1000 })));
     await using _cache = new TreeCache(sessions, "/config");
-    await vi.waitUntil(() => opened > 2, { timeout: 10_000, interval: 5 });
+    await vi.waitUntil(() => opened > 2, { timeout: 60_000, interval: 5 });
   });
   expect(warnings).toContainEqual(expect.stringMatching(/^The recipes have no session.*ECONNREFUSED/));
 });

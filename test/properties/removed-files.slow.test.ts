@@ -87,7 +87,7 @@ describe.each([1, 3])("another process removes any files of %i running servers",
       world.pass(1100);
       world.untilServing();
     });
-    fc.assert(property, RUNS);
+    fc.assert(property, { ...RUNS, numRuns: sized(40, 1000) });
     expect(Math.min(seen.whole, seen.damaged)).toBeGreaterThan(50);
   });
 });

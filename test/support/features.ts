@@ -73,7 +73,8 @@ const noted = new Set<string>();
 /** Returns `isThere`, and names a missing feature in the output. For a feature that only one file needs, and that it probes itself. */
 export function found(feature: string, isThere: boolean): boolean {
   if (isThere) return true;
-  if (process.env["CI_STAGE"] && isLinuxOn(EXT4))
+  // .ci/imitate names the feature that it takes away.
+  if (process.env["CI_STAGE"] && feature !== process.env["CI_LACKS"] && isLinuxOn(EXT4))
     throw new Error(`CI on Linux with ext4 must run every test, but this machine lacks: ${feature}`);
   const note = `${expect.getState().testPath} ${feature}`;
   if (!noted.has(note)) console.log(`Some checks of this file are skipped, because this machine lacks: ${feature}`);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkPathOfCheckout, isolateEnvironment, registryVariables, workersFor } from "./machine.ts";
+import { checkPaths, isolateEnvironment, registryVariables, workersFor } from "./machine.ts";
 
 const KEPT = { PATH: "/bin", CI_FULL: "1", VIVARIUM_APACHE: "/opt/zookeeper" };
 const FOR_NPM = { https_proxy: "http://127.0.0.1:1", NO_PROXY: "localhost", NODE_EXTRA_CA_CERTS: "ca.pem" };
@@ -29,6 +29,7 @@ test.each([
 });
 
 test("a path in which vitest cannot run is refused with the cause", () => {
-  expect(() => checkPathOfCheckout("/C#/vivarium")).toThrow('the path has a "#"');
-  expect(() => checkPathOfCheckout("/Zoë's Projects (2)/vivarium")).not.toThrow();
+  expect(() => checkPaths("/C#", "/tmp")).toThrow("from /C#. Use a clone whose path has no #");
+  expect(() => checkPaths("/a", "/50%")).toThrow("from /50%. Set TMPDIR");
+  expect(() => checkPaths("/Zoë's Projects (2)", "/tmp")).not.toThrow();
 });

@@ -3,7 +3,8 @@
 /** Settings of a server or a client, which a machine that runs ZooKeeper may have. */
 const OF_ZOOKEEPER = /^(ZOO_|ZOOKEEPER_|ZOOCFG|KAFKA_|KRB5)|^((CLIENT_|SERVER_)?JVMFLAGS|ALLOW_ANONYMOUS_LOGIN)$/;
 /** These change how Node connects, or what the processes of a test print. */
-const OF_NODE = /^NODE_(USE_ENV_PROXY|TLS_REJECT_UNAUTHORIZED|DEBUG|NO_WARNINGS|PENDING_DEPRECATION)$|^DEBUG$/;
+const OF_NODE =
+  /^NODE_(USE_ENV_PROXY|TLS_REJECT_UNAUTHORIZED|DEBUG|NO_WARNINGS|PENDING_DEPRECATION)$|^(DEBUG|FORCE_COLOR)$/;
 /** gRPC and undici would send a simulated process's requests to a proxy that the simulation does not have. */
 const OF_PROXIES = /^(https?|all|grpc|no)_proxy$/i;
 /** VIVARIUM_APACHE only says where Apache's server is installed. */
@@ -44,11 +45,14 @@ export function workersFor(cores: number, memoryBytes: number): number {
   return Math.max(1, Math.min(cores, WORKERS_MAX, Math.floor(memoryBytes / BYTES_PER_WORKER)));
 }
 
-/** vitest takes paths for URLs. Every test file would fail with an error that does not name this cause. */
-export function checkPathOfCheckout(root: string): void {
-  const character = /[#%?]/.exec(root)?.[0];
-  if (character === undefined) return;
-  throw new Error(
-    `vitest cannot run in ${root}, because the path has a "${character}". Use a clone whose path has no #, % or ?.`,
-  );
+/** vitest takes paths for URLs. Tests would fail with errors that do not name this cause. */
+export function checkPaths(checkout: string, temporary: string): void {
+  const remedies = [
+    [checkout, "Use a clone"],
+    [temporary, "Set TMPDIR (on Windows, TEMP) to a directory"],
+  ] as const;
+  for (const [folder, remedy] of remedies) {
+    if (/[#%?]/.test(folder))
+      throw new Error(`vitest cannot load modules from ${folder}. ${remedy} whose path has no #, % or ?.`);
+  }
 }

@@ -18,7 +18,7 @@ fullTest("an Express service in a simulation gives the same trace in two runs", 
   expect(node(`${path.join(ROOT, "bench/kit/service.mjs")} 6`)).toContain("6 of 6 seeds");
 });
 
-test.each(
+fullTest.each(
   sample([
     ["cjs", "", 'const { always, simulate } = require("vivarium/testing");'],
     [

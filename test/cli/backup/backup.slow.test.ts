@@ -108,7 +108,7 @@ fullTest("backup: HTTPS with a client certificate, from a zoo.cfg's stores or fr
   await expectLastingAtSites([site]);
 });
 
-test("backup save: a failed download leaves no file", async () => {
+fullTest("backup save: a failed download leaves no file", async () => {
   const { site, bytes } = await downloaded();
   const headers = { "content-type": "application/octet-stream", snapshot_size: bytes.length };
   const replies: Record<string, (response: http.ServerResponse) => unknown> = {
@@ -175,7 +175,7 @@ test("backup seed: a download under any name starts an ensemble, and verify refu
   await expectLastingAtSites(sites.slice(0, 2));
 });
 
-test("backup seed: a running server, a bad backup or a missing confirmation changes nothing", async () => {
+fullTest("backup seed: a running server, a bad backup or a missing confirmation changes nothing", async () => {
   const { site, zk, bytes } = await downloaded();
   await zk.create("/later", "x".repeat(5000));
   expect(await backup(site, "seed", "zoo.cfg", "download", "--yes")).toEqual(result(3, "is in use by process"));

@@ -10,7 +10,7 @@ import { fullTest, sample } from "../../support/size.ts";
 function run(line: string): Promise<{ code: unknown; output: string }> {
   const script = `vivarium() { "$NODE" "$COMMAND" "$@"; }; ${line}`;
   return new Promise((resolve) =>
-    execFile("sh", ["-c", script], { env: { NODE: process.execPath, COMMAND } }, (error, out, err) =>
+    execFile("sh", ["-c", script], { env: { ...process.env, NODE: process.execPath, COMMAND } }, (error, out, err) =>
       resolve({ code: error?.code ?? 0, output: out + err }),
     ),
   );

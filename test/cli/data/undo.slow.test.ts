@@ -12,8 +12,12 @@ import { encodeImage } from "../../../net/backup/image.ts";
 import { connect, startServer } from "../../../net/index.ts";
 import { runVivarium } from "../../support/launch.ts";
 import { ROOT } from "../../support/project.ts";
-import { fullOnly } from "../../support/size.ts";
+import { fullOnly, fullTest } from "../../support/size.ts";
 
+/** The commands refuse a time in the future, and this machine's clock may be behind that of the fixtures. */
+const CLOCK = `globalThis.Date = new Proxy(Date, {
+  construct: (Real, args) => (args.length > 0 ? new Real(...args) : new Real(Math.max(Real.now(), Real.UTC(2027)))),
+})`;
 const FIXTURES = path.join(ROOT, "test/compat/fixtures");
 
 /** snapshot.0, log.1, snapshot.7, and log.8 with the txns 8 to 11. */
@@ -25,7 +29,9 @@ function directory() {
 }
 
 function data(...args: string[]) {
-  const { status, stdout, stderr } = runVivarium(["data", ...args], { env: { TZ: "Europe/Berlin" } });
+  const { status, stdout, stderr } = runVivarium(["data", ...args], {
+    env: { TZ: "Europe/Berlin", NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(CLOCK)}` },
+  });
   const lines = stdout.split("\n").filter((line) => line.startsWith("{"));
   return { status, stdout, stderr, records: lines.map((line) => JSON.parse(line)) };
 }
@@ -109,7 +115,7 @@ test("a gzipped backup is exported under any name, and --inexact does not mark a
   });
 });
 
-test("a fuzzy backup is exported on request and marked, also after a seed", async () => {
+fullTest("a fuzzy backup is exported on request and marked, also after a seed", async () => {
   const { dataDir, file } = directory();
   const { image } = readBackupFile(path.join(FIXTURES, "0.3.0/backup"), DEFAULT_SERVER_CONFIG);
   image.tree.treeDigest.high += 1;

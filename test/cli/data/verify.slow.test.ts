@@ -186,6 +186,6 @@ test("data verify: predicts what a start serves, and reports every acknowledged 
       expect(ok, "a crash of a server with syncs is no damage").toBe(true);
     }
   });
-  fc.assert(property, { seed: 75, numRuns: sized(100, 1500) });
+  fc.assert(property, { seed: 75, numRuns: sized(300, 1500) });
   for (const [outcome, count] of Object.entries(seen)) expect(count, outcome).toBeGreaterThan(0);
 });

@@ -19,7 +19,7 @@ test("moments: an abbreviation means the machine's zone if that uses it, and is 
   const script = `const { parseTarget } = await import(process.argv[1]);
     for (const [zone, text] of JSON.parse(process.argv[2])) {
       process.env.TZ = zone;
-      console.log(await parseTarget("--at", text).then(({ time }) => new Date(time).toJSON(), String));
+      console.log(await parseTarget("--at", text, new Date("2026-06-01")).then(({ time }) => new Date(time).toJSON(), String));
     }`;
   const built = new URL("../../../dist/cli/data/moment.js", import.meta.url).href;
   const output = execFileSync(process.execPath, ["--input-type=module", "-e", script, built, JSON.stringify(CASES)]);

@@ -5,6 +5,7 @@ import path from "node:path";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeEach, expect, test } from "vitest";
+import { shellQuote } from "../../../core/base/printable.ts";
 import { findOrder, readHistory, zookeeper } from "../../../check/index.ts";
 import type { History, ZooKeeperInput, ZooKeeperOutput } from "../../../check/index.ts";
 import { replay } from "../../../cli/replay/command.ts";
@@ -62,7 +63,7 @@ test("replay: a planted bug gives exit code 1, and the verdict states the invari
 test("replay: given the saved run of a user's test, says to rerun that test with VIVARIUM_REPLAY", async () => {
   writeFileSync(file, '{\n  "test": "one at a time",\n  "property": "ann fails",\n  "seed": 1,\n  "faults": []\n}\n');
   expect(await run(file)).toBe(2);
-  expect(err).toContain(`set VIVARIUM_REPLAY=${file} and run that test`);
+  expect(err).toContain(`set VIVARIUM_REPLAY=${shellQuote(file)} and run that test`);
 });
 
 test("replay: a seed gives the same run as in explore, and so does its saved file", async () => {

@@ -50,7 +50,7 @@ function isInOrder(earlier, later) {
 
 test("the calls that succeed take effect once, and in the order in which they were made", async () => {
   let succeeded = 0;
-  const settings = { numRuns: sized(50, 3000), sessionTimeout: 6000 };
+  const settings = { numRuns: sized(150, 3000), sessionTimeout: 6000 };
   await forAll(settings, clients, calls, outages, async (world, options, planned, gaps) => {
     const main = async ({ connect, sleep }) => {
       let zk;

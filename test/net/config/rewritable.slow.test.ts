@@ -22,6 +22,8 @@ testWith("file modes")("doctor and the start name a directory that reconfig cann
     JSON.parse(
       execFileSync(process.execPath, ["--input-type=module", "-e", SCRIPT, built, site.file], { encoding: "utf8" }),
     );
+  // Whatever the umask is, the other user can read the files.
+  for (const name of ["zoo.cfg", "data", "data/myid"]) fs.chmodSync(site.path(name), 0o755);
   fs.chmodSync(site.root, 0o555);
   onTestFinished(() => fs.chmodSync(site.root, 0o755));
   expect(check()).toEqual([[], []]);

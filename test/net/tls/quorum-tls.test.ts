@@ -123,8 +123,11 @@ test("a connecting server refuses a certificate that names another host", async 
   expect(await dial(between({ ...SERVER, hostnameVerification: false }), `127.0.0.1:${port}`)).toBe("echo");
 });
 
-// Some machines have a name of their own for this address.
-const LOCAL = (await lookupService("127.0.0.1", 0)).hostname;
+// Some machines have a name of their own for this address, or none.
+const LOCAL = await lookupService("127.0.0.1", 0).then(
+  ({ hostname }) => hostname,
+  () => "",
+);
 testWith(found("the name localhost for 127.0.0.1", /^localhost(\.localdomain)?$/.test(LOCAL)))(
   "a caller that is not a member may be verified by its name in /etc/hosts",
   async () => {

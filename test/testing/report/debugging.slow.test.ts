@@ -101,7 +101,7 @@ test.each(["mts", "cts"])("kit modules: a .%s file has a source map that leads b
   const script = { scriptId: "", sourceMapURL: "" };
   session.on(
     "Debugger.scriptParsed",
-    ({ params }) => void (params.url.endsWith(file) && Object.assign(script, params)),
+    ({ params }) => void (decodeURI(params.url).endsWith(file) && Object.assign(script, params)),
   );
   compile(file);
   let line = -1;

@@ -70,6 +70,8 @@ describe.each([
       /creates \/lock-.*?, at (.*:\d+)\./.exec(report.replace(/\n {14}/g, " "))?.[1],
       /has ended, at (.*:\d+):\d+\./.exec(report)?.[1],
     ]);
-    expect(places, reports[0]).toEqual([file, ...Object.keys(MODULES)].map((name) => [`${name}:7`, `${name}:8`]));
+    expect(places, reports.join("\n")).toEqual(
+      [file, ...Object.keys(MODULES)].map((name) => [`${name}:7`, `${name}:8`]),
+    );
   });
 });

@@ -150,7 +150,7 @@ test("a TypeScript module's requests have the lines of its source", async () => 
     world.process("ann", join(folder, "worker.mts"));
     never(world, "created", () => world.tree().has("/a"));
   });
-  expect(causes).toEqual([expect.stringMatching(/^ann creates \/a: .*, at \S*worker\.mts:5\.$/)]);
+  expect(causes).toEqual([expect.stringMatching(/^ann creates \/a: .*, at .*worker\.mts:5\.$/)]);
 });
 
 test("a condition on variables: the watch event and the request next to the fault", async () => {

@@ -62,7 +62,7 @@ const HISTORIES: [string, ProcedureStep[]][] = [
   ],
 ];
 
-test.each(HISTORIES)("a member with %s waits, all say so, and either side can be chosen", (_, before) => {
+test.each(sample(HISTORIES))("a member with %s waits, all say so, and either side can be chosen", (_, before) => {
   for (const written of [0, 9]) {
     const older = logOf(meeting(before, written, "oldest"));
     expect(hostsThat(older, "two ensembles")).toEqual(ALL);
