@@ -24,7 +24,7 @@ jobs:
           - { part: endurance, full: false }
           - { part: platforms, full: false }
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     container:
       # Debian 12 with git, make and a C compiler.
       image: node:20-bookworm
