@@ -9,14 +9,18 @@ export const realProcess = runInThisContext("process") as NodeJS.Process;
 export const RealModule: typeof Module = realProcess.getBuiltinModule("node:module");
 export const isSandboxed: boolean = realProcess !== process;
 
-/** `file:line:column` of the callers of the calling function, async ones included. Skips the cost of source maps. */
+/**
+ * `file:line:column` of the callers of the calling function, async ones included. Skips the cost of source maps. Empty while
+ * Node formats another stack, because it then gives no call sites.
+ */
 export function callers(limit: number): string[] {
   const saved = { stackTraceLimit: Error.stackTraceLimit, prepareStackTrace: Reflect.get(Error, "prepareStackTrace") };
   Error.stackTraceLimit = limit + 2;
   Error.prepareStackTrace = (_, sites) =>
     sites.slice(2).map((site) => `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`);
   try {
-    return new Error("callers").stack as unknown as string[];
+    const sites: unknown = new Error("callers").stack;
+    return Array.isArray(sites) ? (sites as string[]) : [];
   } finally {
     Object.assign(Error, saved);
   }

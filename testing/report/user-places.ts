@@ -47,8 +47,6 @@ export class UserPlaces {
 
   #onStack(frames: number): string | undefined {
     const sites = callers(frames);
-    // While Node formats another stack, it gives no call sites.
-    if (!Array.isArray(sites)) return undefined;
     const site = sites.find((one) => (RUN_FILE.test(one) && isOwnFile(one)) || isApplication(one));
     if (site === undefined || isOwnFile(site) || isOfTorture(site)) return undefined;
     if (!this.#places.has(site))

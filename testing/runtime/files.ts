@@ -60,7 +60,10 @@ export class Files {
   isOwnCall(): boolean {
     // Only the test body has no `variables`. It gets no faults, and its conditions may read a file after every step.
     if (this.#process.variables === undefined) return true;
-    return !TOOLS.test(callers(12).find((site) => !isOwnFile(site) && !FILE_HELPERS.test(site)) ?? "");
+    const sites = callers(12);
+    // A stack is being formatted, for which jest looks for source maps.
+    if (sites.length === 0) return false;
+    return !TOOLS.test(sites.find((site) => !isOwnFile(site) && !FILE_HELPERS.test(site)) ?? "");
   }
 
   /** Reports the fault point. False if the process is dead and the call would change a file. May modify `args`. */

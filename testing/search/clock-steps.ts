@@ -50,8 +50,6 @@ export class ClockSteps {
 
 /** The application reads the clock, or calls a library that does. Node, the client and the recipes do not count. */
 function isReadByUser(): boolean {
-  const all = callers(FRAMES);
-  // While Node formats another stack, it gives no call sites.
-  const sites = Array.isArray(all) ? all.filter((site) => !(isOwnFile(site) && KIT_FILE.test(site))) : [];
+  const sites = callers(FRAMES).filter((site) => !(isOwnFile(site) && KIT_FILE.test(site)));
   return isUserSite(sites[0]) && sites.some((site) => isUserSite(site) && !site.includes("node_modules"));
 }
