@@ -340,7 +340,9 @@ export class Tcp {
       const level = isRefusal || (isServer && rawOf(socket).bytesRead > 0) ? "warn" : "debug";
       const from = addressOf(rawOf(socket));
       this.#events.log(level, "TLS handshake failed", { port, from, error });
-      if (isServer && level === "warn") this.#dialling.contacts?.onRefused(from, error, code);
+      // A member drops its own attempt when the other member's connection arrives first.
+      const isAbandoned = !isRefusal && (code === "ECONNRESET" || code === "EPIPE");
+      if (isServer && level === "warn" && !isAbandoned) this.#dialling.contacts?.onRefused(from, error, code);
       socket.destroy();
     };
     const identified = (socket: TLSSocket, peer: Identified | undefined): void => {

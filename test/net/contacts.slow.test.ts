@@ -1,5 +1,8 @@
 /** Members that run, but refuse each other, say so. None advises starting a server that runs. */
 import fs from "node:fs";
+import net from "node:net";
+import { Duplex } from "node:stream";
+import tls from "node:tls";
 import { expect, test } from "vitest";
 import { certificate, eventually, JAAS, QUORUM_SASL, startAll, threeSites } from "./site.ts";
 
@@ -54,6 +57,17 @@ test("two members have the same myid", async () => {
 test("members that agree report no refusal", async () => {
   for (const site of await startAll(await threeSites(TLS)))
     expect(await site.word("srvr why")).not.toMatch(/^(Warning|Waiting)/m);
+});
+
+test("a connection that is reset during its handshake is no refusal", async () => {
+  const [site] = await startAll(await threeSites(TLS));
+  const id = fs.readFileSync(site.path("data/myid"), "utf8");
+  const [, electionPort] = new RegExp(`^server.${id}=.*:(\\d+)$`, "m").exec(fs.readFileSync(site.file, "utf8"));
+  const socket = net.connect(Number(electionPort), "127.0.0.1").once("data", () => socket.resetAndDestroy());
+  // It sends a ClientHello, and never gets the answer.
+  tls.connect({ socket: new Duplex({ read() {}, write: (bytes, _, done) => void socket.write(bytes, done) }) });
+  await eventually(() => expect(site.log).toMatch(/warn TLS handshake failed.*ECONNRESET/));
+  expect(await site.word("srvr why")).not.toContain("ECONNRESET");
 });
 
 test("the command accepts no loss while the voter with the latest writes runs and is refused", async () => {
