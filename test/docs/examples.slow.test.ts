@@ -28,7 +28,9 @@ import { fullTest } from "../support/size.ts";
 
 const PAGES = projectFiles().filter((file) => /^(README|docs\/.*)\.md$/.test(file));
 /** Their examples search many seeds. Other pages have each kind of block that these have. */
-const LONG_PAGES = ["simulator", "tutorial", "fast-check", "scenarios", "torture"].map((name) => `docs/${name}.md`);
+const LONG_PAGES = ["simulator", "tutorial", "fast-check", "scenarios", "torture", "testing"].map(
+  (name) => `docs/${name}.md`,
+);
 const blocksIn = (page: string): Block[] => blocksOf(readFileSync(path.join(ROOT, page), "utf8"));
 const SCRIPTS = (
   JSON.parse(readFileSync(path.join(ROOT, "package.json"), "utf8")) as {

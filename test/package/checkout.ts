@@ -10,6 +10,7 @@ import {
   realpathSync,
   renameSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -29,6 +30,16 @@ export function copyOfRepository(): string {
     if (existsSync(path.join(ROOT, file))) cpSync(path.join(ROOT, file), path.join(place, file));
   }
   return place;
+}
+
+/** Spares a copy the compilation that .ci/run has just done on the same sources. */
+export function reuseBuild(copy: string): void {
+  const dist = path.join(copy, "dist");
+  cpSync(path.join(ROOT, "dist"), dist, { recursive: true });
+  // tsc compiles a project again if an installed package is newer than its record.
+  const afterInstall = new Date(Date.now() + 3_600_000);
+  const records = readdirSync(dist, { recursive: true }).filter((file) => file.endsWith(".tsbuildinfo"));
+  for (const file of records) utimesSync(path.join(dist, file), afterInstall, afterInstall);
 }
 
 /** A project with nothing in it that has `tarball` installed. */

@@ -2,13 +2,13 @@
  * A new user's first steps, and the package as it is installed: from a fresh copy of the repository to a server with a
  * shell, and on to a project that installs the packed tarball.
  */
-import { cpSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { copyOfRepository, must, npmStart, projectWith, reachable, ROOT, run } from "./checkout.ts";
+import { copyOfRepository, must, npmStart, projectWith, reachable, reuseBuild, ROOT, run } from "./checkout.ts";
 import type { Done } from "./checkout.ts";
-import { sized } from "../support/size.ts";
+import { fullTest, sized } from "../support/size.ts";
 
 interface Packed {
   readonly filename: string;
@@ -23,9 +23,7 @@ let packed: Packed;
 
 beforeAll(() => {
   checkout = copyOfRepository();
-  // .ci/run has just built from nothing, so there this build is incremental.
-  if (process.env["CI_STAGE"] && sized(true, false))
-    cpSync(path.join(ROOT, "dist"), path.join(checkout, "dist"), { recursive: true });
+  if (process.env["CI_STAGE"] && sized(true, false)) reuseBuild(checkout);
   installed = must(run(checkout, "env", "NODE_ENV=production", "npm", "ci", "--prefer-offline"));
   const listing = must(run(checkout, "npm", "pack", "--json", "--ignore-scripts")).stdout;
   const answer = JSON.parse(listing) as readonly Packed[] | Readonly<Record<string, Packed>>;
@@ -197,7 +195,7 @@ test("publint reports no problem", () => {
   expect(must(run(checkout, "npx", "publint", "--strict", packed.filename)).stdout).toContain("All good!");
 });
 
-test("attw finds the types of every entry point, in every mode of resolution", () => {
+fullTest("attw finds the types of every entry point, in every mode of resolution", () => {
   expect(must(run(checkout, "npx", "--no", "attw", packed.filename)).stdout).toContain("No problems found");
 });
 

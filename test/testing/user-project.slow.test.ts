@@ -10,7 +10,7 @@ import { userProject } from "../support/user-project.ts";
 const { project, write, node } = userProject();
 const vivarium = (words: string, code = 0) => node(`node_modules/vivarium/dist/cli/main.js ${words}`, code);
 
-test.each(["lock", ...fullOnly("model", "fencing/fencing")])("the example %s finds its bug and passes", (name) => {
+fullTest.each(["lock", ...fullOnly("model", "fencing/fencing")])("the example %s finds its bug and passes", (name) => {
   expect(node(`node_modules/vivarium/examples/${name}.test.js`)).toMatch(/VIVARIUM_REPLAY=[^]*pass 2/);
 });
 

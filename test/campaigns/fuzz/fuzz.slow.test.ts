@@ -6,10 +6,11 @@ import { NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { Finding, fuzz } from "./fuzzer.ts";
+import { fullTest } from "../../support/size.ts";
 
 const SMALL = { seed: 1, frames: 20_000, framesPerEpisode: 2_000 };
 
-test("on 20,000 malformed frames a server never throws, closes as Apache does, serves others and recovers", () => {
+fullTest("on 20,000 malformed frames a server never throws, closes as Apache does, serves others and recovers", () => {
   const report = fuzz(SMALL);
   expect(report).toMatchObject({ frames: 20_000, episodes: 10, recoveries: 10 });
   expect(report.framesAccepted).toBeGreaterThan(15_000);

@@ -129,7 +129,7 @@ fullTest("backup save: a failed download leaves no file", async () => {
   expect(fs.readdirSync(site.root)).toEqual(before);
 });
 
-test("backup restore: only a reply that proves it counts as restored or as unchanged", async () => {
+fullTest("backup restore: only a reply that proves it counts as restored or as unchanged", async () => {
   const { site } = await downloaded();
   const own = (error: string | null): string => JSON.stringify({ command: "restore", error });
   const outcomes: [version: string, status: number, body: string, code: number][] = [

@@ -179,7 +179,7 @@ fullTest.concurrent("chaos: time spent under a fault does not count towards the 
   expect(output).toContain("struck: 1 expire");
 });
 
-test.concurrent("chaos: a pause also stops a descendant process in another Unix session", async (t) => {
+fullTest.concurrent("chaos: a pause also stops a descendant process in another Unix session", async (t) => {
   const script = `
     if (!process.argv[2]) await new Promise(() => spawn(process.execPath, ["client.mjs", "child"], { detached: true }).on("exit", process.exit));
     const began = performance.now();
@@ -228,8 +228,8 @@ const DAEMON = `
 
 test.concurrent.for(
   sample([
-    { role: "naive", code: 1 },
     { role: "correct", code: 0 },
+    { role: "naive", code: 1 },
   ]),
 )("chaos: a $role SASL service runs for --duration, then --check judges it", async ({ role, code }, t) => {
   const node = (as: string) => `"${process.execPath}" client.mjs ${as} @ZOOKEEPER_HOSTS@`;
@@ -336,7 +336,7 @@ test.concurrent("chaos: a failing fault schedule is saved, shrunk and run again"
   expect(run.saved("run.html")).not.toContain("</script><b>");
 });
 
-test.concurrent("chaos: a scheduled fault whose trigger never fired is reported", async (t) => {
+fullTest.concurrent("chaos: a scheduled fault whose trigger never fired is reported", async (t) => {
   expect(await start(t, CLIENT, "", [LOST_REPLY]).ends(0)).toMatch(/never struck: as client1's 1st write[^]*Warning/);
 });
 

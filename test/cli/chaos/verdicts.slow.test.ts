@@ -76,7 +76,7 @@ fullTest.concurrent("chaos: the first long fault strikes a client while it waits
   expect(output).toMatch(/code 7[^]*"exists \/go:" to client1, and 100 ms more/);
 });
 
-test.concurrent("chaos: crash restarts a command while its old session still owns a node", async (t) => {
+fullTest.concurrent("chaos: crash restarts a command while its old session still owns a node", async (t) => {
   const script = `${CONNECT} await zk.create("/member", "", { mode: "ephemeral" })`;
   expect(await invoke(t, flags("--faults crash --runs 1"), script).ends(1)).toMatch(/1 crash[^]*NODEEXISTS/);
 });

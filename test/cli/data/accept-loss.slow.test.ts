@@ -91,7 +91,7 @@ fullTest("a restart of an empty ensemble makes no choice, and the command says o
   expect(await (await emptied[0].connect()).exists("/kept")).toBeTruthy();
 });
 
-test.each(
+fullTest.each(
   sample([
     ["pending: server 3 still has the other side's data", "The outcome is not known yet: server 3 still has"],
     ["not done: the member has restarted", "The request has not taken effect: the member has restarted"],
@@ -182,7 +182,7 @@ fullTest(
   },
 );
 
-test("data accept-loss on a member that is serving changes nothing and leaves no request file", async () => {
+fullTest("data accept-loss on a member that is serving changes nothing and leaves no request file", async () => {
   const [leader] = await startThree();
   const { code, output } = await run(`cd ${JSON.stringify(leader!.root)} && vivarium data accept-loss zoo.cfg`);
   expect([code, output]).toEqual([1, expect.stringContaining("Nothing was changed")]);

@@ -122,7 +122,7 @@ fullTest("explore: with --keep-going the first failure of each kind is saved, an
   expect(fs.existsSync(path.join(root, "data/failures/commit-without-quorum-seed-1.json"))).toBe(true);
 });
 
-test("explore: Ctrl-C finishes the running seeds, and saves the results so far", async () => {
+fullTest("explore: Ctrl-C finishes the running seeds, and saves the results so far", async () => {
   const { child, ended } = start("explore", ...ANY_SEEDS, "--seeds", "1000000", "--out", "long");
   await until("a report", () => fs.existsSync(path.join(root, "long/report.json")));
   const clash = await exploreAny("--seeds", "1000000", "--out", "long");

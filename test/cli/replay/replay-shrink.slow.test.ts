@@ -21,6 +21,7 @@ import { Process } from "../../interop/support/processes.ts";
 import { runVivarium } from "../../support/launch.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
+import { fullTest } from "../../support/size.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-shrink-"));
 let out: string;
@@ -53,7 +54,7 @@ test("shrink: prints the failure, and writes it as a failing scenario and as a t
   expect(await replay(file, { mutant: false }, terminal)).toBe(0);
 });
 
-test("shrink: any scenario name gives a valid file name; a result that cannot be saved is printed", async () => {
+fullTest("shrink: any scenario name gives a valid file name; a result that cannot be saved is printed", async () => {
   const mutant = ["commit-without-quorum"];
   const file = path.join(directory, "named.json");
   const name = `my/two leaders, ${"again ".repeat(50)}`;

@@ -53,7 +53,7 @@ fullTest("--require-faults fails it, even if the fault is optional", { timeout }
   expect(junit).toContain('<failure type="--require-faults"');
 });
 
-test("an expectation that is not met before the time of the fault fails", { timeout }, async () => {
+fullTest("an expectation that is not met before the time of the fault fails", { timeout }, async () => {
   const late = { when: { at: 60_000 }, fault: { kind: "stepWall", host: "server1", by: 5000 } };
   const { code, output, junit } = await replay([scenario(late, undefined, 61_000)]);
   expect(code, output).toBe(1);

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { run } from "../../interop/support/processes.ts";
 import { COMMAND } from "../../support/project.ts";
-import { sized } from "../../support/size.ts";
+import { sample, sized } from "../../support/size.ts";
 import { linesOf, node, setUp } from "./import-bench.ts";
 
 const shell = (hosts, args, env = {}) => run(process.execPath, [COMMAND, "shell", "-server", hosts, ...args], { env });
@@ -21,15 +21,17 @@ test("the shell takes jute.maxbuffer from its flags and from its properties", as
 });
 
 const [head, root] = linesOf(node("/a"));
-test.each([
-  ["a long line", () => "x".repeat(sized(4e7, 3e8)), "line 3 is longer than"],
-  ["a line of many values", () => `{"acl":[${"{},".repeat(4e6)}{}]}`, "too many values"],
-  [
-    "many nodes",
-    () => Array.from({ length: sized(6e5, 1e6) }, (_, i) => root.replace("/a", `/a/${i}`)).join("\n"),
-    "the heap is too small",
-  ],
-])("with a heap of 256 MB, an export with %s is refused", async (_, rest, reason) => {
+test.each(
+  sample([
+    ["a long line", () => "x".repeat(sized(4e7, 3e8)), "line 3 is longer than"],
+    ["a line of many values", () => `{"acl":[${"{},".repeat(4e6)}{}]}`, "too many values"],
+    [
+      "many nodes",
+      () => Array.from({ length: sized(6e5, 1e6) }, (_, i) => root.replace("/a", `/a/${i}`)).join("\n"),
+      "the heap is too small",
+    ],
+  ]),
+)("with a heap of 256 MB, an export with %s is refused", async (_, rest, reason) => {
   const { hosts, file } = await setUp();
   fs.writeFileSync(file, `${head}\n${root}\n${rest()}`);
   expect(await shell(hosts, ["import", "-y", file], { NODE_OPTIONS: "--max-old-space-size=256" })).toEqual({
