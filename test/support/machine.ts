@@ -4,7 +4,7 @@
 const OF_ZOOKEEPER = /^(ZOO_|ZOOKEEPER_|ZOOCFG|KAFKA_|KRB5)|^((CLIENT_|SERVER_)?JVMFLAGS|ALLOW_ANONYMOUS_LOGIN)$/;
 /** These change how Node connects, or what the processes of a test print. */
 const OF_NODE =
-  /^NODE_(USE_ENV_PROXY|TLS_REJECT_UNAUTHORIZED|DEBUG|NO_WARNINGS|PENDING_DEPRECATION)$|^(DEBUG|FORCE_COLOR)$/;
+  /^NODE_(USE_ENV_PROXY|TLS_REJECT_UNAUTHORIZED|DEBUG|NO_WARNINGS|PENDING_DEPRECATION)$|^(DEBUG|FORCE_COLOR|COLUMNS)$/;
 /** gRPC and undici would send a simulated process's requests to a proxy that the simulation does not have. */
 const OF_PROXIES = /^(https?|all|grpc|no)_proxy$/i;
 /** VIVARIUM_APACHE only says where Apache's server is installed. */

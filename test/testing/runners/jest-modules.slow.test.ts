@@ -50,5 +50,5 @@ test.each([
   onTestFinished(() => void vi.unstubAllEnvs());
   const output = node(`${command} --coverageReporters=text sites.test.${type}`);
   const uncovered = Array.from(output.matchAll(/^ (\w+\.\w+) .*\| ([\d,-]*) *$/gm), (row) => row.slice(1).join(" "));
-  expect(uncovered).toEqual(["module.mjs 3-6", "plain.cjs 3", "typed.ts 3-6"]);
+  expect(uncovered, output).toEqual(["module.mjs 3-6", "plain.cjs 3", "typed.ts 3-6"]);
 });
