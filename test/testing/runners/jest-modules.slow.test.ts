@@ -48,7 +48,7 @@ test.each([
   );
   vi.stubEnv("VIVARIUM_COVERAGE", "1");
   onTestFinished(() => void vi.unstubAllEnvs());
-  const output = node(`${command} --coverageReporters=text sites.test.${type}`);
+  const output = node(`${command} sites.test.${type} --coverageReporters=text`);
   const uncovered = Array.from(output.matchAll(/^ (\w+\.\w+) .*\| ([\d,-]*) *$/gm), (row) => row.slice(1).join(" "));
   expect(uncovered, output).toEqual(["module.mjs 3-6", "plain.cjs 3", "typed.ts 3-6"]);
 });
