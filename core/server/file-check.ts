@@ -87,6 +87,11 @@ export class FileCheck {
     return this.#request !== "none" || this.isSuspended || this.#server.log()?.isSuspended === true;
   }
 
+  /** The log has found its file gone, and takes no write until a check has repaired that. */
+  get #isLogWaiting(): boolean {
+    return !this.isSuspended && this.#server.log()?.isSuspended === true;
+  }
+
   /** Asks for a check that begins after this call. */
   request(): void {
     if (this.isEnabled) this.#request = "due";
@@ -112,7 +117,7 @@ export class FileCheck {
   deadline(): Millis {
     if (this.#job !== undefined) return this.#job.wakeAt;
     if (!this.isEnabled || this.#server.log() === undefined) return Infinity;
-    return this.#request === "due" ? 0 : (this.#dueAt ?? 0);
+    return this.#request === "due" || this.#isLogWaiting ? 0 : (this.#dueAt ?? 0);
   }
 
   onDeadline(cx: Context): void {
@@ -120,7 +125,7 @@ export class FileCheck {
     if (this.#job !== undefined) return this.#job.onDeadline(cx);
     this.#dueAt ??= cx.now + FILE_CHECK_INTERVAL;
     if (this.#request === "due") this.#request = "running";
-    else if (cx.now < this.#dueAt) return;
+    else if (cx.now < this.#dueAt && !this.#isLogWaiting) return;
     const startedAt = cx.now;
     this.#job = this.#parts.disk.run(cx, this.#check.bind(this), (then, error) => {
       this.#onEnded(then, error instanceof StorageError ? error : undefined, then.now - startedAt);
