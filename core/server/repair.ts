@@ -135,6 +135,7 @@ export class Repair implements RoleRepair {
       const time = yield* timeForAside(io);
       const recovered = (yield* salvage(io, () => recover(io, config), time)).recovered ?? (yield* recover(io, config));
       if (yield* logSetAside(io, config.description, time)) stats.count("histories_set_aside");
+      yield* lineage.onSalvaged(io, recovered);
       yield* epochs.resume(io, recovered.lastZxid);
       yield* lineage.resume(io, recovered.lastZxid);
       return recovered;

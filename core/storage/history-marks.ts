@@ -4,7 +4,11 @@
  * releases ignore them.
  *
  * - `newestLog.ZXID`: that log has a durable txn, and may still grow. It is created before the txn is acknowledged.
- * - `reached.ZXID`: a start recovered up to that zxid. It replaces the others, since no start appends to an old log.
+ * - `reached.ZXID`: the history went up to that zxid at a start, or after a TRUNC, SNAP or restore. It replaces the
+ *   others, since an old log is not appended to afterwards.
+ *
+ * A standalone server also keeps its oldest mark. It skips no zxid, as Apache's server may, so a gap between its oldest
+ * and its newest mark is a missing log. A start moves the oldest mark past the txns that it cannot vouch for.
  *
  * A mark is created after the fact that it states is durable, and removed before the history is truncated or replaced.
  * Only after a removal of files does it come first, so that a start reports the loss (lost-files/rewrite.ts).
@@ -13,12 +17,20 @@
  */
 import type { Context, DiskOp, FileEntry, FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
-import { formatZxid, parseZxidHex, zxidHex } from "../base/zxid.ts";
-import type { ServerDescription } from "../config.ts";
+import { formatZxid, parseZxidHex, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
+import type { ServerConfig, ServerDescription } from "../config.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
-import { displayName, fileIn, LOG_DIRECTORY, logFileName, SNAPSHOT_DIRECTORY } from "./files.ts";
+import {
+  baseNameOf,
+  displayName,
+  fileIn,
+  LOG_DIRECTORY,
+  logFileName,
+  SNAPSHOT_DIRECTORY,
+  snapshotsIn,
+} from "./files.ts";
 import { entriesOf } from "./listing.ts";
 
 const MARK = /^(newestLog|reached)\.([0-9a-f]+)$/;
@@ -34,10 +46,10 @@ export function markName(kind: "newestLog" | "reached", zxid: Zxid): FileName {
   return fileIn(SNAPSHOT_DIRECTORY, `${kind}.${zxidHex(zxid)}`);
 }
 
-/** The mark is durable once these operations have succeeded. */
-export function makeMark(cx: Context, file: FileName): DiskOp[] {
-  cx.append(file, NOTHING);
-  return [cx.sync(file), cx.syncDirectory(SNAPSHOT_DIRECTORY)];
+/** The marks are durable once these operations have succeeded. */
+export function makeMarks(cx: Context, files: readonly FileName[]): DiskOp[] {
+  for (const file of files) cx.append(file, NOTHING);
+  return [...files.map((file) => cx.sync(file)), cx.syncDirectory(SNAPSHOT_DIRECTORY)];
 }
 
 /**
@@ -70,18 +82,35 @@ export function checkMarks(
   );
 }
 
-/** After recovery, when the history up to `last` is durable. */
-export function* markReached(io: DiskIo, data: readonly FileEntry[], last: Zxid): DiskJob {
-  const reached = markName("reached", last);
-  const files = marksIn(data).map(({ file }) => file);
-  if (last > 0 && !files.includes(reached)) {
-    const outcomes = yield* io.outcomes(makeMark(io.cx, reached));
+/** Whether a zxid after `last` and before `next` lies between the oldest and the newest of a standalone server's marks. */
+export function isGapMarked(marks: readonly Mark[], last: Zxid, next: Zxid): boolean {
+  return marks.some(({ zxid }) => zxid < next) && marks.some(({ zxid }) => zxid > last);
+}
+
+/** The files that mark a history up to `last`. `oldest` is for a standalone server. */
+export function reachedMarks(last: Zxid, oldest: Zxid = last): FileName[] {
+  const zxids = oldest < last ? [oldest, last] : [last];
+  return zxids.filter((zxid) => zxid > 0).map((zxid) => markName("reached", zxid));
+}
+
+/** Replaces the `present` marks, once the history up to `last` is durable. */
+export function* markReached(io: DiskIo, present: readonly Mark[], last: Zxid, oldest?: Zxid): DiskJob {
+  const wanted = reachedMarks(last, oldest);
+  const missing = wanted.filter((file) => !present.some((mark) => mark.file === file));
+  if (missing.length > 0) {
+    const outcomes = yield* io.outcomes(makeMarks(io.cx, missing));
     if (outcomes.some(({ kind }) => kind === "failed")) return;
   }
-  const outdated = files.filter((file) => file !== reached);
+  const outdated = present.filter(({ file }) => !wanted.includes(file));
   if (outdated.length === 0) return;
-  yield* io.outcomes(outdated.map((file) => io.cx.remove(file)));
+  yield* io.outcomes(outdated.map(({ file }) => io.cx.remove(file)));
   yield* io.outcome(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+}
+
+/** The zxid to mark when `snapshot` becomes the whole history. Until a txn is logged, no other file shows its loss. */
+export function reachedBy({ forceSync }: ServerConfig, snapshot: FileName): Zxid {
+  const [named] = snapshotsIn([{ name: baseNameOf(snapshot), size: 0 }]);
+  return named === undefined || forceSync === false ? ZXID_ZERO : named.zxid;
 }
 
 /** Call it only while the intent file of a truncation or replacement exists. Durable with the next directory sync. */

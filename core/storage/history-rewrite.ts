@@ -27,7 +27,7 @@ import {
   temporaryNameOf,
 } from "./files.ts";
 import { logHeader } from "./formats.ts";
-import { markReached, removeMarks } from "./history-marks.ts";
+import { markReached, reachedBy, removeMarks } from "./history-marks.ts";
 import type { Identity } from "./identity.ts";
 import { formatIdentity, parseIdentity } from "./identity.ts";
 import { copyLog, FILES_KEPT, keptName, listKept, renameKept, timeForKept } from "./kept-files.ts";
@@ -114,10 +114,14 @@ function* copyTails(io: DiskIo, cuts: readonly Cut[]): DiskJob<Millis> {
  * learner's only if the learner's history continues from it, so the old logs replay to the old history. If the tree is
  * not older, they hold nothing to replay.
  */
-export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
-  const others = yield* allBut(io, snapshot);
+export function* resetHistory(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
+  const plan = yield* planReset(io, config, snapshot);
   yield* writeNote(io, `keep ${baseNameOf(snapshot)}`);
-  yield* carryOut(io, { ...others, cuts: [] }, undefined);
+  yield* carryOut(io, plan, undefined);
+}
+
+function* planReset(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob<RewritePlan> {
+  return { ...(yield* allBut(io, snapshot)), cuts: [], last: reachedBy(config, snapshot) };
 }
 
 /**
@@ -147,7 +151,7 @@ export function* replaceKeeping(
 /** The snapshot gets its name before the other files move, so that the directory always holds a history. */
 function* finishReplacing(
   io: DiskIo,
-  { description }: ServerConfig,
+  config: ServerConfig,
   snapshot: FileName,
   { how, time, isRepair, identity }: Replacement,
 ): DiskJob {
@@ -168,7 +172,8 @@ function* finishReplacing(
   const others = namesOf(yield* allBut(io, snapshot));
   if (how === "aside") yield* Lineage.replace(io, identity);
   yield* keep(others);
-  if (how === "aside") yield* logSetAside(io, description, time);
+  yield* markReached(io, [], reachedBy(config, snapshot));
+  if (how === "aside") yield* logSetAside(io, config.description, time);
   else io.cx.facts.log("warn", FILES_KEPT, { names: `${kind}-${time}-*` });
   yield* isRepair ? writeNote(io, REPAIR_REQUESTED) : removeNote(io);
   if (how === "aside" && identity !== undefined) yield* io.remove([NEXT_IDENTITY]);
@@ -186,7 +191,7 @@ export function noteRestore(io: DiskIo, snapshot: FileName): DiskJob {
 }
 
 /** Carries out {@link noteRestore}. The other snapshots and logs are kept in `before-restore.ZXID` of their volumes. */
-export function* keepRestored(io: DiskIo, snapshot: FileName): DiskJob {
+export function* keepRestored(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
   const history = yield* listHistory(io);
   const restored = history.snapshots.find(({ file }) => file === snapshot);
   if (restored !== undefined) {
@@ -195,6 +200,7 @@ export function* keepRestored(io: DiskIo, snapshot: FileName): DiskJob {
     yield* removeMarks(io);
     const snapshots = history.snapshots.filter(({ zxid }) => zxid !== restored.zxid);
     yield* moveFiles(io, namesOf({ ...history, snapshots }), (volume) => beforeRestore(volume, restored.zxid));
+    yield* markReached(io, [], reachedBy(config, snapshot));
   }
   yield* removeNote(io);
 }
@@ -219,7 +225,7 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   io.cx.facts.mark?.("rewriteResumed");
   io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
   const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
-  if (kind === "restore") return yield* keepRestored(io, snapshot);
+  if (kind === "restore") return yield* keepRestored(io, config, snapshot);
   if (keeps) {
     const identity = kind === "aside" ? yield* readNextIdentity(io, Number(when)) : undefined;
     const replacement = { how: kind, time: Number(when), isRepair: Boolean(repair), identity } as const;
@@ -227,7 +233,7 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   }
   // After a kill, the note may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  if (zxid === undefined) return yield* carryOut(io, { ...(yield* allBut(io, snapshot)), cuts: [] }, undefined);
+  if (zxid === undefined) return yield* carryOut(io, yield* planReset(io, config, snapshot), undefined);
   const plan = yield* planTruncation(io, config, zxid, NO_BUGS);
   // A killed process may have cut a log without syncing it. The plan no longer shows that cut.
   const cut = (yield* listHistory(io)).logs.findLast((log) => log.zxid <= zxid);

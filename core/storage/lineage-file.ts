@@ -24,6 +24,12 @@ import { invariant } from "../invariant.ts";
 
 const BYTES_MAX = 4096;
 
+/** How far a recovered history goes, and the last txn whose effects its snapshot may hold. */
+interface Extent {
+  readonly lastZxid: Zxid;
+  readonly fuzzyUntil?: Zxid | undefined;
+}
+
 /** What a leader sends of its lineage. */
 export interface SharedLineage {
   readonly spans: Spans;
@@ -64,17 +70,30 @@ export class Lineage implements SharedLineage {
   #stored: string | undefined = this.#text;
 
   /** Call it before the epoch files are created. */
-  *load(io: DiskIo, { lastZxid }: { readonly lastZxid: Zxid }): DiskJob {
+  *load(io: DiskIo, history: Extent): DiskJob {
+    const { lastZxid } = history;
     const listing = io.track(io.cx.list(SNAPSHOT_DIRECTORY));
     const hasFile = yield* this.#read(io);
-    const hasEpochs = hasEpochFiles(entriesOf(yield* io.must(listing)));
+    const files = entriesOf(yield* io.must(listing));
     // If data was copied in, an existing lineage file describes the previous data.
-    if (!hasEpochs && (hasFile || lastZxid > 0)) {
+    if (!hasEpochFiles(files) && (hasFile || lastZxid > 0)) {
       this.reset();
       this.identity = undefined;
       this.seededEpoch = lastZxid > 0 ? epochOf(lastZxid) : undefined;
       yield* this.write(io);
     }
+    // A salvage removes currentEpoch first, and writes it last.
+    if (!files.some(({ name }) => name === "currentEpoch")) yield* this.onSalvaged(io, history);
+  }
+
+  /**
+   * If the logs that are left end before their fuzzy snapshot does, the tree keeps effects of txns that were given up. No
+   * other member has that tree, whatever its zxid. Without common spans, each of them asks for a SNAP.
+   */
+  *onSalvaged(io: DiskIo, { lastZxid, fuzzyUntil = lastZxid }: Extent): DiskJob {
+    if (fuzzyUntil <= lastZxid || this.spans.length === 0) return;
+    this.spans = [];
+    yield* this.write(io);
   }
 
   /** The spans of the history in a directory with these files. */
@@ -186,7 +205,7 @@ function parseChoice(text: string): OpenChoice | undefined {
   return kind === "fork" ? { kind, id: id!, spanIds } : { kind: "seeded", id: id! };
 }
 
-function hasEpochFiles(files: readonly FileEntry[]): boolean {
+export function hasEpochFiles(files: readonly FileEntry[]): boolean {
   return files.some(({ name }) => /^(accepted|current)Epoch$/.test(name));
 }
 

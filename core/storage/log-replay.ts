@@ -96,6 +96,7 @@ export class LogReplay {
   firstMismatchAt: Zxid = ZXID_ZERO;
   readonly jumps: Jump[] = [];
   readonly emptyLogs: LogFile[] = [];
+  firstReplayed: Zxid | undefined;
   /** The zxid of the last entry read, even if the snapshot has it. */
   lastLogged: Zxid | undefined;
   /** The ends of logs that a power loss left half written. The caller must cut them off before it logs. */
@@ -246,6 +247,7 @@ export class LogReplay {
     else if (txn.type === OpCode.reconfig) this.replacedConfig = this.#input.tree.configData()?.slice();
     this.#input.tree.apply(header, this.#planted?.(txn) ?? txn, NO_LISTENER);
     this.txnsReplayed++;
+    this.firstReplayed ??= zxid;
     this.#compareDigest(zxid, digest);
     // The txn is too long to send, so a learner that lacks it gets a snapshot.
     if (end - start > this.#lengthMax) this.#committed.clear();
@@ -340,13 +342,13 @@ export class LogReplay {
       return new DamageError(
         `${displayName(incomplete.file, description)} is cut short, and ${this.#name()} continues it`,
       );
-    // Logs that begin later lack what came before them, and snapshot.trust.empty would start without it.
+    // Logs that begin later lack what came before them.
     const mayBeWhole = counterOf(first) === 1 && epochOf(first) <= 1;
     return new DamageError(
       `${this.#name()} holds transactions (${formatZxid(first)} is the first), but there is no snapshot in ` +
         `${displayName(SNAPSHOT_DIRECTORY, description)} that they could follow on. Put the snapshots back` +
         (mayBeWhole
-          ? "; or, if this is the first log that the server ever wrote, start once with snapshot.trust.empty=true"
+          ? "; or, if this is the first log that the server ever wrote, set snapshot.trust.empty=true until the server has written a snapshot"
           : ""),
     );
   }

@@ -4,7 +4,7 @@
  *
  * If durable txns would be lost silently, recovery fails and says what is wrong, where, and what to do.
  */
-import type { DiskOp, DiskOutcome, FileEntry, FileName, Millis } from "../actor.ts";
+import type { DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { ZXID_ZERO, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -12,6 +12,7 @@ import type { ServerConfig } from "../config.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import type { DataTree } from "../tree/data-tree.ts";
+import { checkComplete, markComplete } from "./completeness.ts";
 import { DamageError, GapBetweenLogs } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError, unlessMissing } from "./disk-runner.ts";
@@ -27,23 +28,18 @@ import {
 import type { LogFile, SnapshotFile } from "./files.ts";
 import type { History, OnTree } from "./history-reading.ts";
 import { readHistory } from "./history-reading.ts";
-import { storedCurrentEpoch } from "./epochs.ts";
-import { checkMarks, markReached } from "./history-marks.ts";
-import { isEarlierRestore } from "./leftover-restore.ts";
 import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
 import { findMarkers, removeMarkers } from "./initialize-marker.ts";
 import { keptName, timeForKept } from "./kept-files.ts";
 import type { Layout } from "./listing.ts";
 import { DATA_ROOT, LOG_ROOT, entriesOf } from "./listing.ts";
-import type { Jump, LoggedTxn } from "./log-replay.ts";
+import type { LoggedTxn } from "./log-replay.ts";
 import { mayLackWrites } from "./log-replay.ts";
 import { pathsWithoutAcl } from "./missing-acls.ts";
 import { autopurge } from "./purge.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import { checkStrayFiles } from "./stray-files.ts";
 import { cutTornTail } from "./torn-tail.ts";
-import { Lineage } from "./lineage-file.ts";
-import { hasTxnsBetween } from "./lineage.ts";
 import { logRefusal } from "../base/invalid.ts";
 
 export interface Recovered {
@@ -88,7 +84,7 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS,
     if (isMarked || config.dbAutocreate) yield* createDatabase(io, config, tree, isMarked ? undefined : incomplete[0]);
     else tree.lastProcessedZxid = -1 as Zxid;
   }
-  yield* markReached(io, files.data, config.forceSync === false ? ZXID_ZERO : tree.lastProcessedZxid);
+  yield* markComplete(io, config, files, history);
   yield* explain(UNUSABLE, removeMarkers(io, markers));
   return recoveredFrom(io, history);
 }
@@ -104,7 +100,7 @@ export function* reload(
   const history = yield* readHistory(io, config, files, bugs);
   if (check !== undefined) yield* check(history);
   yield* makeDurable(io, config, files.logs, history);
-  yield* markReached(io, files.data, config.forceSync === false ? ZXID_ZERO : history.tree.lastProcessedZxid);
+  yield* markComplete(io, config, files, history);
   return recoveredFrom(io, history);
 }
 
@@ -132,29 +128,6 @@ function* dropUnsyncedLogs(
     names: `damaged-${time}-*`,
   });
   return true;
-}
-
-/** Throws if the history is shorter than this server's marker files (`marks`), its lineage or its currentEpoch say that it was. */
-function* checkComplete(io: DiskIo, config: ServerConfig, { data, logs }: Layout, history: History): DiskJob {
-  // A restore by an earlier release left the marker files of the replaced history behind.
-  if (yield* isEarlierRestore(io, config, history)) return;
-  if (config.forceSync !== false)
-    checkMarks(config.description, data, logs, history.replay.emptyLogs, history.tree.lastProcessedZxid);
-  yield* checkJumps(io, config, data, history.replay.jumps);
-  if (config.ensemble === undefined) return;
-  // ZooKeeper 3.4 wrote no first snapshot.
-  if (!history.isEmpty || config.snapshotTrustEmpty || !data.some(({ name }) => name === "currentEpoch")) return;
-  if ((yield* storedCurrentEpoch(io)) > 0)
-    throw new DamageError("there is no snapshot and no log, but currentEpoch shows that this server had a history");
-}
-
-/** A lost log leaves no trace in the digests if they are off, or if it only opened and closed sessions. */
-function* checkJumps(io: DiskIo, config: ServerConfig, data: readonly FileEntry[], jumps: readonly Jump[]): DiskJob {
-  if (jumps.length === 0) return;
-  const spans = yield* Lineage.spansIn(io, data);
-  const initialCounter = config.ensemble?.initialCounter ?? 0;
-  const gap = jumps.find(({ last, zxid }) => hasTxnsBetween(spans, last, zxid, initialCounter));
-  if (gap !== undefined) throw gap.report;
 }
 
 function recoveredFrom(io: DiskIo, history: History): Recovered {

@@ -25,10 +25,12 @@ export const RESTORE_STORED = "replacing the history on disk with a restored sna
 
 export class RestoreWriter {
   readonly snapshot: SnapshotWriter;
+  readonly #config: ServerConfig;
   readonly #fields: Readonly<Record<string, string>>;
 
   /** Gives the image's tree the new `zxid`. `last` ends the history that it replaces. */
   constructor({ tree, sessions }: Image, zxid: Zxid, last: Zxid, config: ServerConfig) {
+    this.#config = config;
     this.#fields = { zxid: formatZxid(zxid), last: formatZxid(last), backup: formatZxid(tree.lastProcessedZxid) };
     tree.markRestored(zxid);
     this.snapshot = new SnapshotWriter(tree, sessions, zxid, config);
@@ -50,6 +52,6 @@ export class RestoreWriter {
   *#commit(io: DiskIo): DiskJob {
     yield* noteRestore(io, this.snapshot.file);
     yield* this.snapshot.publish(io);
-    yield* keepRestored(io, this.snapshot.file);
+    yield* keepRestored(io, this.#config, this.snapshot.file);
   }
 }

@@ -87,9 +87,9 @@ export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: M
 /** After {@link salvage}, lets an ensemble member vote with the data that is left, even if there is none. */
 export function* letVote(io: DiskIo, config: ServerConfig): DiskJob {
   const recovered = yield* recover(io, { ...config, dbAutocreate: true, purgeInterval: 0 });
-  yield* replaceLostEpochs(io, recovered.lastZxid);
   const lineage = new Lineage();
   yield* lineage.load(io, recovered);
+  yield* replaceLostEpochs(io, recovered.lastZxid);
   yield* lineage.resume(io, recovered.lastZxid);
 }
 

@@ -33,7 +33,7 @@ import { hasTxnsBetween, lastTxnUpTo } from "./lineage.ts";
 /** The snapshots and logs that leave the history, and the logs to shorten. */
 export interface RewritePlan extends HistoryFiles {
   readonly cuts: readonly Cut[];
-  /** The last txn that stays, if logs stay. */
+  /** The last txn that stays, if it is to be marked. */
   readonly last?: Zxid;
 }
 

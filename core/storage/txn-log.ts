@@ -8,7 +8,7 @@
 import type { Context, DiskError, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import { copyBytes } from "../base/bytes.ts";
 import { adler32 } from "../base/checksums.ts";
-import { ZXID_ZERO, formatZxid } from "../base/zxid.ts";
+import { ZXID_ZERO, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
@@ -17,7 +17,7 @@ import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import { LOG_DIRECTORY, displayName, logFileName } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, logHeader } from "./formats.ts";
-import { makeMark, markName } from "./history-marks.ts";
+import { makeMarks, markName } from "./history-marks.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
 import { SCRATCH_BYTES_MAX } from "../limits.ts";
@@ -25,7 +25,8 @@ import { SCRATCH_BYTES_MAX } from "../limits.ts";
 export type TxnLogConfig = Pick<
   ServerConfig,
   "preAllocSize" | "txnLogSizeLimit" | "forceSync" | "fsyncWarningThreshold" | "description" | "limits"
->;
+> &
+  Partial<Pick<ServerConfig, "ensemble">>;
 
 /**
  * The meaning of a completed disk operation:
@@ -40,6 +41,8 @@ export type LogProgress = "not-mine" | "waiting" | "durable" | "full" | "io" | "
 
 /** Room that must be left before the padding is extended (Java: FilePadding). */
 const PADDING_MARGIN = 4096;
+/** A standalone server keeps its oldest mark. That is this one, or else its start has written one. */
+const FIRST_MARK = markName("newestLog", nextZxid(ZXID_ZERO));
 /** A scratch buffer for one entry. The host copies it at once. */
 let frame = new Uint8Array(4096);
 
@@ -238,7 +241,7 @@ export class TxnLog {
     }
     if (this.#dueMark === undefined || this.isSuspended) return this.#onSynced(cx);
     this.#activity = "marking";
-    this.#ops.push(...makeMark(cx, this.#dueMark));
+    this.#ops.push(...makeMarks(cx, [this.#dueMark]));
     return "waiting";
   }
 
@@ -254,7 +257,8 @@ export class TxnLog {
     if (outcome.kind === "failed") this.#dueMark = undefined;
     if (this.#ops.length > 0) return "waiting";
     if (this.#dueMark !== undefined) {
-      if (this.#lastMark !== undefined) cx.remove(this.#lastMark);
+      const isOldest = this.#config.ensemble === undefined && this.#lastMark === FIRST_MARK;
+      if (this.#lastMark !== undefined && !isOldest) cx.remove(this.#lastMark);
       [this.#lastMark, this.#dueMark] = [this.#dueMark, undefined];
     }
     return this.#onSynced(cx);

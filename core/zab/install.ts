@@ -13,6 +13,7 @@ import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
+import { markReached, reachedBy } from "../storage/history-marks.ts";
 import { keepTail, replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
 import { restoredIdentity } from "../storage/identity.ts";
 import type { SharedLineage } from "../storage/lineage-file.ts";
@@ -95,7 +96,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     yield* first(explain("the leader's snapshot", writer.writeTemporary(io, 0)));
     if (isRedundant) {
       yield* explain("the leader's snapshot", writer.publish(io));
-      if (!isDamaged) yield* resetHistory(io, writer.file);
+      yield* isDamaged ? markReached(io, [], reachedBy(config, writer.file)) : resetHistory(io, config, writer.file);
     } else yield* replaceAndKeep(io, keeping === "aside" ? "aside" : "replaced");
     if (!isDescribed) lineage.reset();
     yield* adoptLineage(io, host, theirs);

@@ -30,6 +30,8 @@ export interface Diagnosis {
 }
 
 const PROBE_MS = 2000;
+const TRUST_NOT_NEEDED =
+  "this server has a snapshot, so remove the setting from its configuration. With it, a start may not notice that the snapshots are lost";
 
 export async function diagnose(file: string, env: Environment, variables?: Variables): Promise<Diagnosis> {
   const checks = { configuration: new Findings(), data: new Findings(), tls: new Findings(), ports: new Findings() };
@@ -69,9 +71,18 @@ async function checkData(config: ServeConfig, findings: Findings): Promise<void>
       `${config.where("dataLogDir")}: ${logs} holds no log; if the logs are elsewhere, writes since the last snapshot would be missing`,
     );
   }
+  // A recovery that succeeds without the setting shows that one of the snapshots loads.
+  if (config.server.snapshotTrustEmpty && dataFiles(snapshots, "snapshot").length > 0 && startsWithoutTrust(config))
+    findings.add("warning", `${config.where("snapshot.trust.empty")}: ${TRUST_NOT_NEEDED}`);
   const tree = dryRunRecovery(config, findings);
   const openRoot = tree && openRootWarning(config, tree);
   if (openRoot !== undefined) findings.add("warning", openRoot);
+}
+
+function startsWithoutTrust(config: ServeConfig): boolean {
+  const findings = new Findings();
+  dryRunRecovery({ ...config, server: { ...config.server, snapshotTrustEmpty: false } }, findings);
+  return findings.messages("error").length === 0;
 }
 
 /** The start would create a file in `directory`, which the doctor must not try. */

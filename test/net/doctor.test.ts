@@ -27,6 +27,19 @@ test("doctor warns of dataDir and dataLogDir in a temporary directory", async ()
   expect(ok).toBe(true);
 });
 
+test("doctor advises removing snapshot.trust.empty only if the server starts without it", async () => {
+  const site = await new Site("snapshot.trust.empty=true", "preAllocSize=64").start();
+  await (await site.connect()).close();
+  await site.server.stop();
+  const advises = async () =>
+    (await diagnose(site.file, {})).findings.some(({ message }) => message.includes("remove the setting"));
+  expect(await advises()).toBe(true);
+  site.write("data/version-2/snapshot.0", "cut");
+  expect(await advises()).toBe(false);
+  fs.rmSync(site.path("data/version-2/snapshot.0"));
+  expect(await advises()).toBe(false);
+});
+
 test("a directory elsewhere is volatile only if it is in memory, or leads into a temporary directory", () => {
   const directory = path.resolve("/tmp-not/zookeeper");
   const { root } = new Site();

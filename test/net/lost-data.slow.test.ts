@@ -74,6 +74,28 @@ test.each(sample(LOSSES, 2))(
   },
 );
 
+test("with snapshot.trust.empty, a member that lost the snapshot of its SNAP does not vote", async () => {
+  const [leader, victim, other] = (await startThree("snapshot.trust.empty=true")) as [Site, Site, Site];
+  await victim.server.stop();
+  await create(leader, "acked");
+  remove(victim, "data/version-2");
+  await leaderFirst([leader, await victim.start(), other]);
+  await Promise.all([leader, victim, other].map(({ server }) => server.kill()));
+  const names = fs.readdirSync(victim.path("data/version-2"));
+  expect(names.filter((name) => /^(log|reached)\./.test(name))).toEqual([expect.stringContaining("reached.")]);
+  for (const name of names) if (name.startsWith("snapshot.")) remove(victim, `data/version-2/${name}`);
+  victim.log = other.log = "";
+  await Promise.all([victim.start(), other.start()]);
+  await eventually(() =>
+    expect([victim.log, other.log]).toEqual([
+      expect.stringContaining(REPAIR_STARTED),
+      expect.stringContaining("a server does not vote"),
+    ]),
+  );
+  for (const site of await leaderFirst([await leader.start(), victim, other]))
+    expect(await namesAt(site)).toEqual(["acked"]);
+});
+
 test.each(sample(LOSSES))("the operator can let a member that lost %s vote", async (_, lose, message) => {
   const { victim, lagging } = await withLaggingMember();
   lose(victim);

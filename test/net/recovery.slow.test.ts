@@ -53,6 +53,21 @@ test("server and data verify both report a long run of zeros in the txn log as d
   await expect(site.start()).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining("is damaged") });
 });
 
+test("a standalone server exits with 3 without a log that only changed sessions and /zookeeper, and starts once it is back", async () => {
+  const site = await new Site("preAllocSize=64", "txnLogSizeLimitInKb=1").start();
+  for (const prefix of ["before", "zookeeper/own", "after"]) await write(site, prefix, 1, "x".repeat(2000));
+  await site.server.stop();
+  const middle = filesOf(site, "log").toSorted()[1]!;
+  fs.renameSync(middle, site.path("moved"));
+  expect(verify(site)).toBe(1);
+  await expect(site.start()).rejects.toMatchObject({
+    exitCode: 3,
+    message: expect.stringContaining("transactions are missing"),
+  });
+  fs.renameSync(site.path("moved"), middle);
+  expect(await countOf(await site.start(), "after")).toBe(1);
+});
+
 test("a dated backup directory next to version-2 only gets a warning, and a broken symlink is ignored", async () => {
   const site = await new Site().start();
   await write(site, "acked", 50);

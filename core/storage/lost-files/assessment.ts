@@ -88,9 +88,9 @@ function neededFiles(
   const marks = marksIn(entries).sort((a, b) => b.zxid - a.zxid);
   const needed = new Set<FileName>();
   for (const { file } of own) if (isHostFile(file) || (isMember && !isHistoryFile(file))) needed.add(file);
-  // The newest mark implies the others.
+  // The newest mark implies the others, except for the oldest one of a standalone server.
   for (const { file } of marks) needed.delete(file);
-  for (const one of [marks[0], base]) if (one !== undefined) needed.add(one.file);
+  for (const one of [marks[0], isMember ? undefined : marks.at(-1), base]) if (one !== undefined) needed.add(one.file);
   const logs = logsIn(entries);
   for (const [i, { file, zxid }] of logs.entries()) {
     const next = logs[i + 1]?.zxid ?? Infinity;

@@ -13,7 +13,7 @@ import type { DiskIo, DiskJob } from "../disk-runner.ts";
 import { attempt } from "../disk-runner.ts";
 import { EPOCH_FILES } from "../epochs.ts";
 import { fileIn, LOG_DIRECTORY, logFileName, logsIn, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../files.ts";
-import { makeMark, markName, marksIn } from "../history-marks.ts";
+import { makeMarks, marksIn, reachedMarks } from "../history-marks.ts";
 import { entriesOf, listHistory } from "../listing.ts";
 import type { LoggedTxn } from "../log-replay.ts";
 import { markRepaired, REPAIR_REQUESTED } from "../repair-files.ts";
@@ -57,7 +57,8 @@ export function* rewriteLost(
 ): DiskJob {
   const lacksEpoch = EPOCH_FILES.some((file) => lost.has(file));
   if (lacksEpoch || (history === undefined && lost.size > 0)) yield* writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED);
-  if (history !== undefined && config.forceSync !== false) yield* replaceMarks(io, history.log.writtenZxid);
+  if (history !== undefined && config.forceSync !== false)
+    yield* replaceMarks(io, config, history.log.writtenZxid, lost);
   if (writeSmallFiles !== undefined) yield* writeSmallFiles(io, lost);
   if (history === undefined) return;
   if (lacksEpoch) yield* markRepaired(io);
@@ -66,13 +67,18 @@ export function* rewriteLost(
   yield* writeUnapplied(io, history, lost);
 }
 
-/** No existing log grows any more, so one mark says all. The mark of a removed log would stop every start. */
-function* replaceMarks(io: DiskIo, last: Zxid): DiskJob {
+/**
+ * No existing log grows any more, and the mark of a removed log would stop every start. The marks of a standalone server
+ * also enclose its lost logs.
+ */
+function* replaceMarks(io: DiskIo, { ensemble }: ServerConfig, last: Zxid, lost: ReadonlySet<FileName>): DiskJob {
   if (last <= 0) return;
-  const reached = markName("reached", last);
   const marks = marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))));
-  yield* io.outcomes(makeMark(io.cx, reached), () => true);
-  yield* io.remove(marks.map(({ file }) => file).filter((file) => file !== reached));
+  const gone = entriesFor(Array.from(lost, (file) => ({ file })));
+  const enclosed = ensemble === undefined ? [...marks, ...marksIn(gone), ...logsIn(gone)] : [];
+  const reached = reachedMarks(last, Math.min(last, ...enclosed.map(({ zxid }) => zxid)) as Zxid);
+  yield* io.outcomes(makeMarks(io.cx, reached), () => true);
+  yield* io.remove(marks.map(({ file }) => file).filter((file) => !reached.includes(file)));
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
 }
 

@@ -89,7 +89,18 @@ function rewrite(io: DiskIo): DiskJob {
   return rewriteLost(io, config, memory, new Set([LOG, "data/version-2/currentEpoch" as FileName]), function* () {});
 }
 
+/** A marked history, which another server has continued in a new epoch. */
+function continued(): Files {
+  const writer = new HistoryWriter();
+  writer.write();
+  writer.roll();
+  writer.nextEpoch();
+  writer.writeMany(2);
+  return writer.files();
+}
+
 const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
+  "start after a jump of zxids": [continued(), start],
   "first start": [plus("data/initialize", "", NONE), start],
   start: [history(), start],
   "torn tail": [history(), job((io) => cutTornTail(io, config.description, { file: LOG, offset: 16, end: 17 }))],
@@ -190,7 +201,7 @@ test("purge: a kill and then a power loss leave no gap between two logs", () => 
 test("SNAP: a kill and then a power loss leave the old history or the new one", () => {
   // The logs before snapshot.6 are purged, and the leader's tree is older than that.
   const files = new Map([...history(4)].filter(([name]) => /snapshot\.[26]|log\.7/.test(name)));
-  const snap = (io: DiskIo) => resetHistory(io, "data/version-2/snapshot.2" as FileName);
+  const snap = (io: DiskIo) => resetHistory(io, configWith(), "data/version-2/snapshot.2" as FileName);
   for (const disk of afterTwoCrashes(files, snap, (io) => recover(io, config)))
     expect([2, 8]).toContain(recovered(disk).lastZxid);
 });

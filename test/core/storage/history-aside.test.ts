@@ -62,6 +62,7 @@ test.each([
     ]);
     expect(Object.fromEntries(texts)).toEqual({
       [SNAPSHOT]: "new",
+      "data/version-2/reached.200000000": "",
       [`${kept}snapshot.200000000`]: "same zxid",
       [`${kept}snapshot.5`]: "old",
       [LINEAGE_FILE]: expect.stringContaining(how === "aside" ? "ensemble beef" : "ensemble 1 "),

@@ -16,7 +16,10 @@ function history(snapshotAt: number) {
   writer.snapshot();
   writer.writeMany(6 - snapshotAt);
   writer.commit();
-  expect(writer.disk.names().filter((name) => name.includes("newestLog"))).toEqual(["data/version-2/newestLog.3"]);
+  expect(writer.disk.names().filter((name) => name.includes("newestLog"))).toEqual([
+    "data/version-2/newestLog.1",
+    "data/version-2/newestLog.3",
+  ]);
   return writer.disk;
 }
 

@@ -42,16 +42,18 @@ function received(
 }
 
 function reset(storage: SimStorage, zxid: Zxid, operations = Infinity, compression: "none" | "gz" = "none") {
-  return runJob(storage, (io) => resetHistory(io, snapshotFileName(zxid, compression)), operations) ?? "done";
+  return (
+    runJob(storage, (io) => resetHistory(io, configWith(), snapshotFileName(zxid, compression)), operations) ?? "done"
+  );
 }
 
-test("replacing a history with a snapshot leaves only that snapshot, and the next start loads it", () => {
+test("replacing a history with a snapshot leaves only that snapshot and its mark, and the next start loads it", () => {
   const zxid = packZxid(4, 3);
   const { name, bytes, zxids } = received(4, zxid);
   const storage = new SimStorage(new Map(oldHistory().files()).set(name, bytes));
   expect(reset(storage, zxid)).toBe("done");
   storage.crash("nothing", 1);
-  expect([...storage.files().keys()]).toEqual([name]);
+  expect([...storage.files().keys()]).toEqual(["data/version-2/reached.400000003", name]);
   const { tree, lastZxid, committed } = recovered(storage);
   expect([zxidsIn(tree), lastZxid, committed]).toEqual([zxids, zxid, []]);
 });
@@ -89,7 +91,7 @@ test("replacing a history also removes an old snapshot with the same zxid but an
   const name = "data/version-2/snapshot.3";
   const storage = new SimStorage(new Map(history.files()).set(name, plain.files().get(name)!));
   expect(reset(storage, 3 as Zxid, Infinity, "gz")).toBe("done");
-  expect([...storage.files().keys()]).toEqual([`${name}.gz`]);
+  expect([...storage.files().keys()]).toEqual(["data/version-2/reached.3", `${name}.gz`]);
 });
 
 test("replacing a history with a snapshot removes nothing if that snapshot is missing", () => {

@@ -307,9 +307,10 @@ test("recovery: logs that start mid-history are reported as damage, without sugg
   keeper.createDurably("/later");
   for (const name of [SNAPSHOT_0, LOG_1, file]) keeper.disk.delete(name);
   expect(fatal(keeper.disk)).toMatch(/Put the snapshots back\. Run "vivarium data repair"/);
-  // If the operator trusts them all the same, only a digest can show the loss.
   expect(fatal(keeper.disk, configWith({ snapshotTrustEmpty: true }))).toContain("0x5 comes after 0x0");
-  expect(recovered(keeper.disk, configWith({ snapshotTrustEmpty: true, digestEnabled: false })).lastZxid).toBe(5);
+  expect(fatal(keeper.disk, configWith({ snapshotTrustEmpty: true, digestEnabled: false }))).toContain(
+    "the logs begin with 0x5",
+  );
 });
 
 test("recovery: the file named initialize applies only without a snapshot, and the first start removes it", () => {
@@ -452,8 +453,11 @@ test("recovery: zxids that Apache's leader never used are not reported as lost t
   keeper.tree.lastProcessedZxid = 10 as Zxid;
   keeper.write({ type: OpCode.error, err: -101 });
   keeper.commit();
-  expect(recovered(disk).lastZxid).toBe(11);
-  expect(disk.names().filter((name) => /newestLog|reached/.test(name))).toEqual(["data/version-2/reached.b"]);
+  expect(recovered(disk.withoutMarks()).lastZxid).toBe(11);
+  expect(disk.names().filter((name) => /newestLog|reached/.test(name))).toEqual([
+    "data/version-2/reached.9",
+    "data/version-2/reached.b",
+  ]);
   disk.delete("data/version-2/snapshot.6");
   const again = recovered(disk);
   expect([paths(again.tree), again.digestMismatches]).toEqual([["/", "/a", "/b", "/b/c", "/later", "/latest"], 0]);

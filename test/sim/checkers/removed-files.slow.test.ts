@@ -65,7 +65,7 @@ test("the checkers find bugs in the check and the repair of removed files", { ti
     ],
     "no mark first": [
       removing("all", [], SINGLE),
-      patch("D4", REWRITE, "yield* io.outcomes(makeMark(io.cx, reached), () => true)", "undefined"),
+      patch("D4", REWRITE, "yield* io.outcomes(makeMarks(io.cx, reached), () => true)", "undefined"),
     ],
   };
   expectToCatch(Object.entries(trials).map(([name, [one, bug]]) => ({ name, text: writeScenario(one), bug })));

@@ -1,0 +1,121 @@
+/** Losses that no digest shows, and the directories of other servers, which must still open. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { Prng } from "../../../core/base/prng.ts";
+import { packZxid } from "../../../core/base/zxid.ts";
+import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
+import { Writer } from "../../../core/jute/writer.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { logFileName } from "../../../core/storage/files.ts";
+import { Lineage } from "../../../core/storage/lineage-file.ts";
+import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
+import { encodeLog, TxnLog } from "../../../core/storage/txn-log.ts";
+import { writeTxnEntry } from "../../support/codecs.ts";
+import { runJob, writeSnapshot } from "../../support/disk-jobs.ts";
+import { configWith, newTree, recover, recovered } from "../../support/storage-history.ts";
+import { diskOf } from "./disks.ts";
+
+const MISSING = { fatal: expect.stringMatching(/transactions are missing|this server had a history/) };
+const CONFIG = configWith();
+
+function sessionTxn(zxid) {
+  const { high, low } = newTree().treeDigest;
+  const txn = { type: OpCode.createSession, timeOut: 1000 };
+  const header = { clientId: BigInt(zxid), cxid: 0, zxid, time: 1, type: txn.type };
+  const w = new Writer();
+  writeTxnEntry(w, { header, txn, digest: { version: 2, high, low } });
+  return w.take();
+}
+
+/** Each step runs one program on the directory of a standalone server, and returns the last zxid. */
+const STEPS = {
+  vivarium(disk, last) {
+    expect(recover(disk)).toMatchObject({ lastZxid: last });
+    const log = new TxnLog(CONFIG, last);
+    for (const zxid of [last + 1, last + 2, last + 3]) {
+      disk.event((cx) => [log.append(cx, zxid, sessionTxn(zxid)), log.sync(cx)]);
+      disk.settle(log);
+      log.roll();
+    }
+    return last + 3;
+  },
+  restart: (disk) => recovered(disk).lastZxid,
+  "an earlier release"(disk, last) {
+    disk.withoutMarks().write(logFileName(last + 1), encodeLog([sessionTxn(last + 1)]));
+    for (const name of [`reached.${last.toString(16)}`, `newestLog.${(last + 1).toString(16)}`])
+      disk.write(`data/version-2/${name}`, new Uint8Array(0));
+    return last + 1;
+  },
+  "Apache, which skips a zxid"(disk, last) {
+    disk.write(logFileName(last + 2), encodeLog([sessionTxn(last + 2)]));
+    return last + 2;
+  },
+  snapshot(disk, last) {
+    const tree = Object.assign(newTree(), { lastProcessedZxid: last });
+    writeSnapshot(disk, new SnapshotWriter(tree, [], last, CONFIG));
+    return last;
+  },
+};
+
+function after(steps) {
+  const disk = diskOf();
+  return { disk, last: ["vivarium", ...steps].reduce((last, step) => STEPS[step](disk, last), 0) };
+}
+const stepsOf = (names) => fc.array(fc.constantFrom(...names), { maxLength: 6 });
+function removeLaterSnapshots(disk) {
+  for (const name of disk.names()) if (/snapshot\.[^0]/.test(name)) disk.delete(name);
+}
+
+test("a standalone server notices the loss of any log that it replays, even one with only sessions", () => {
+  fc.assert(
+    fc.property(stepsOf(["vivarium", "restart", "snapshot"]), fc.nat(), (steps, nth) => {
+      const { disk, last } = after(steps);
+      removeLaterSnapshots(disk);
+      disk.delete(logFileName(1 + (nth % last)));
+      expect(recover(disk)).toEqual(MISSING);
+      expect(disk.names().filter((name) => /newestLog|reached/.test(name)).length).toBeLessThanOrEqual(3);
+    }),
+  );
+});
+
+test("a standalone server opens what Apache and earlier releases have written in any order, also from an older snapshot", () => {
+  fc.assert(
+    fc.property(stepsOf(Object.keys(STEPS)), (steps) => {
+      const { disk, last } = after([...steps, "restart"]);
+      expect(recover(disk)).toMatchObject({ lastZxid: last });
+      removeLaterSnapshots(disk);
+      expect(recover(disk)).toMatchObject({ lastZxid: last });
+    }),
+  );
+});
+
+test("after one start, a standalone server also notices the loss of an earlier release's log", () => {
+  const { disk } = after(["an earlier release", "an earlier release", "restart"]);
+  disk.delete(logFileName(2));
+  expect(recover(disk)).toEqual(MISSING);
+});
+
+const FIRST = packZxid(3, 1);
+test.each([
+  ["ZooKeeper 3.4's directory without a txn", {}, { lastZxid: 0 }],
+  ["ZooKeeper 3.4's logs, whose first epochs had no txn", { first: FIRST }, { lastZxid: FIRST }],
+  ["logs that the lineage shows to be the first", { first: FIRST, before: 0 }, { lastZxid: FIRST }],
+  ["logs that begin inside an epoch", { first: FIRST + 1 }, MISSING],
+  ["logs after a marked snapshot", { first: FIRST, files: { "reached.200000000": "" } }, MISSING],
+  ["logs after txns that the lineage shows", { first: FIRST, before: packZxid(1, 5) }, MISSING],
+  ["only a mark", { files: { "reached.100000004": "" } }, MISSING],
+  ["only a lineage", { before: 0 }, MISSING],
+])(
+  "with snapshot.trust.empty, no digests and no snapshot, a member judges %s",
+  (_, { first, before, files }, outcome) => {
+    const disk = diskOf({ currentEpoch: "3", ...files });
+    if (first !== undefined) disk.write(logFileName(first), encodeLog([sessionTxn(first)]));
+    if (before !== undefined) {
+      const lineage = new Lineage();
+      lineage.begin(before, packZxid(3, 0), new Prng(1));
+      runJob(disk, (io) => lineage.write(io));
+    }
+    const config = configWith({ snapshotTrustEmpty: true, digestEnabled: false, ensemble: DEFAULT_ENSEMBLE_CONFIG });
+    expect(recover(disk, config)).toMatchObject(outcome);
+  },
+);
