@@ -226,6 +226,7 @@ export type ServerMark =
   | "repairStarted"
   | "repairOfSeeded"
   | "repairFinished"
+  | "lossAccepted"
   | "historySetAside"
   | "restored"
   | "diffFromDisk"

@@ -17,6 +17,7 @@ import { MissingHistory } from "./additions/missing-history.ts";
 import { QUERY_INTERVAL_MAX } from "./additions/non-voter-queries.ts";
 import { ReconfigRound } from "./additions/reconfig-rounds.ts";
 import { SplitVote } from "./additions/split-vote.ts";
+import { StaleCandidacy } from "./additions/stale-candidacy.ts";
 import { relayVote } from "./additions/vote-relay.ts";
 import { VoteReminders } from "./additions/vote-reminders.ts";
 import type { ElectionHost } from "./host.ts";
@@ -51,6 +52,7 @@ export class FastLeaderElection implements Algorithm {
   #missingHistory = new MissingHistory();
   #reconfigRound = new ReconfigRound();
   #reminders = new VoteReminders();
+  #staleCandidacy = new StaleCandidacy();
 
   constructor(election: ElectionParts, prng: Prng) {
     this.#election = election;
@@ -87,6 +89,8 @@ export class FastLeaderElection implements Algorithm {
     this.received.clear();
     this.outOfElection.clear();
     this.#timeout = this.#host.ensemble.minNotificationInterval;
+    this.round = Math.max(this.round, this.#staleCandidacy.round ?? 0); // +
+    this.#staleCandidacy = new StaleCandidacy(); // +
     this.round = Math.min(this.round + 1, ROUND_MAX); // + messenger.ts
     this.proposal = this.own = this.initialVote();
     this.demotion = new Demotion(this.#election); // +
@@ -119,6 +123,7 @@ export class FastLeaderElection implements Algorithm {
     this.#election.links.renewSilent(cx);
     const isFinalizing = this.#timers.isArmed("finalize");
     if (this.#reconfigRound.onTimeout(this.#host.view) && !isFinalizing) return this.lookForLeader(cx); // +
+    if (this.#staleCandidacy.round !== undefined && !isFinalizing) return this.lookForLeader(cx); // +
     const { leader } = this.proposal;
     if (!isFinalizing) this.proposal = this.#splitVote.resolve(this.#election, this); // +
     this.#sendNotifications(cx);
@@ -140,6 +145,7 @@ export class FastLeaderElection implements Algorithm {
     invariant(this.#election.looking, "votes are counted only during an election");
     const { state, leader, zxid, round, peerEpoch } = n;
     cx.facts.log("debug", "election message", { server: from, state, leader, zxid, round, peerEpoch });
+    if (this.#staleCandidacy.note(this.#host, n)) return; // +
     if (state === PeerState.looking) this.#onLooking(cx, from, castOf(n));
     else if (state !== PeerState.observing && this.#host.view.isVoter(leader)) this.#onSettled(cx, from, castOf(n));
   }

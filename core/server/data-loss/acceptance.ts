@@ -115,10 +115,22 @@ export function unattendedCopy(s: Situation): Copy | undefined {
   const { view, standings, voters } = s;
   if (!standings.some(({ recoversUnattended }) => recoversUnattended) || standings.some(({ isOther }) => isOther))
     return undefined;
-  if (s.seededAhead !== undefined) return undefined;
+  if (s.seededAhead !== undefined || mayElectWithNewVoters(s)) return undefined;
   const best = voters.length === view.voters().length ? bestCopy(view, voters) : undefined;
   const mayBeEmpty = s.member.dbAutocreate && s.hasHeardAll && ![...voters, ...s.observers, ...s.apart].some(holdsData);
   return best?.zxid !== 0 || mayBeEmpty ? best : undefined;
+}
+
+/** A new voter abstains until it has heard the others, and has lost nothing. Its report does not say why it abstains. */
+function mayElectWithNewVoters({ view, voters, present, member }: Situation): boolean {
+  const { joined } = member.data;
+  const isNew = (copy: Copy): boolean => {
+    const report = present.find(({ id }) => id === copy.id)?.n.report;
+    if (report?.currentEpoch !== 0 || joined.includes(copy.id) || holdsData(copy)) return false;
+    // A damaged voter accepts the others' epochs as soon as it hears them.
+    return report.acceptedEpoch === 0 || joined.length === 0;
+  };
+  return view.containsQuorum(voters.filter((copy) => copy.isIntact || isNew(copy)).map(({ id }) => id));
 }
 
 /**

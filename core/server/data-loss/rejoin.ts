@@ -171,6 +171,7 @@ export class Rejoin {
   }
 
   #goOnFrom(cx: Context, { id: leader, epoch: peerEpoch, zxid }: Copy, epoch: number): void {
+    cx.facts.mark?.("lossAccepted");
     cx.facts.log("error", LOSS_ACCEPTED, { server: leader, zxid: formatZxid(zxid) });
     this.#accept(cx, epoch, (then) => {
       if (leader !== this.#host.view.myId) {

@@ -97,13 +97,14 @@ export const RULES: Readonly<Record<string, Rule>> = {
   emptyStart: {
     when: "An empty voter knows that only observers have data. Or it has `recoverFromBestCopy`, and has heard neither from every member nor from a voter with a history.",
     result: "It does not vote while that is so. It waits for a silent observer for at most twice `initLimit`.",
-    on: "message",
-    action(s, message) {
-      const { from, n } = message;
+    action(s, message: Message | undefined) {
       const { startedEmpty, hold } = s.member.state;
       if (!startedEmpty || s.hasAdopted || s.view.isAlone || !s.isVoter) return undefined;
+      // The wait for a silent observer ends without a message.
+      if (message === undefined && hold !== "members") return undefined;
+      const showsHistory = message !== undefined && s.view.isVoter(message.from) && hasHistory(message.n);
       // Members may start in any order, and the one that has data to load starts slowest.
-      if (hold === "members" && !(s.view.isVoter(from) && hasHistory(n)) && !s.hasHeardAll) return undefined;
+      if (hold === "members" && !showsHistory && !s.hasHeardAll) return undefined;
       const next = s.isDataOnObservers ? "observers" : undefined;
       return next !== hold && { does: "hold", hold: next };
     },
@@ -263,6 +264,7 @@ function isLeaderless(s: Situation): boolean {
   return s.isElecting && isIdle(s) && !s.hasLeader;
 }
 
+/** A list of joined voters is no history: an empty voter passes on the incomplete list of an observer. */
 function hasHistory({ zxid, peerEpoch, report }: Notification): boolean {
-  return Math.max(zxid, peerEpoch, report?.standing?.lastZxid ?? 0, report?.joined.length ?? 0) > 0;
+  return Math.max(zxid, peerEpoch, report?.standing?.lastZxid ?? 0, report?.currentEpoch ?? 0) > 0;
 }

@@ -251,6 +251,7 @@ export class PeerLifecycle {
     this.rolePrng = this.#prng.fork(`role ${++this.#roleCount}`);
     const { isObserver } = this.#membership;
     const leads = vote.leader === host.myId;
+    invariant(!leads || !host.repair.countsAsEmpty, "a member that votes for another's copy does not lead");
     const kind = leads ? "leading" : isObserver ? "observing" : "following";
     this.recovered.sessions.beginRole(leads ? "leader" : "learner", cx.now);
     const roleState = this.#newRoleState(cx);
