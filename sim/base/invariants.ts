@@ -53,6 +53,10 @@ const TABLE = {
     "wiped members abstain",
     "Every voter records which voters have joined. A voter that returns with an empty disk does not act as a new member.",
   ],
+  R5: [
+    "accepted losses keep the best copy",
+    "With recoverFromBestCopy, a member accepts a loss only if every voter has run and the undamaged voters are no quorum. Every committed write on an undamaged voter survives, and the servers agree afterwards.",
+  ],
   B1: [
     "restores take effect once",
     "A restore takes effect at most once, consistently with its reply, and undoes no write that was sent after it had ended.",

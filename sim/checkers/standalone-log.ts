@@ -183,13 +183,7 @@ export class StandaloneLog implements Observer {
     if (!isRestored && recovered > this.#last) return report("D4", finding`${found}, which was never written`);
     const model = this.modelAt(recovered);
     const ignored = isRestored || this.#base.lastZxid > 0 ? CONFIG_PATH : undefined;
-    // Apache skips zxids, so a gap is a loss only if the digest shows it, and sessions are not in the digest.
-    const known = new Set<bigint>(Array.from(sessions.committed(), ([id]) => id));
-    if (afterLoss !== undefined && !isRestored)
-      for (const id of model.sessions.keys()) if (!known.has(id)) model.dropSession(id);
-    const difference =
-      model.difference(tree, ignored) ??
-      (afterLoss === undefined ? model.sessionDifference(sessions.committed()) : undefined);
+    const difference = model.difference(tree, ignored) ?? model.sessionDifference(sessions.committed());
     if (difference !== undefined) report("D6", finding`${found}, but ${difference}`);
   }
 

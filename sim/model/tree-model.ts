@@ -107,14 +107,6 @@ export class TreeModel {
     }
   }
 
-  /** Ends a session without a txn, as a server does at its start if it has ephemeral nodes of an unknown session. */
-  dropSession(clientId: bigint): void {
-    this.#closeSession(
-      { clientId, cxid: 0, zxid: this.lastZxid, time: 0, type: OpCode.closeSession } as TxnHeader,
-      undefined,
-    );
-  }
-
   /** A copy that reports no changes. */
   clone(): TreeModel {
     const copy = new TreeModel();

@@ -93,7 +93,8 @@ export class EnsembleRun {
       now: () => this.ensemble.world.now,
       stopChecks: () => this.stopStepChecks(),
       circumstancesAt: (invariant, subjects) => ({
-        ...this.waivers.circumstancesAt(invariant, subjects),
+        ...this.waivers.circumstancesAt(invariant, subjects, this.checkers.losses.losingCommits),
+        accepting: this.checkers.losses.accepting,
         provoked: this.probes.provoked,
         hasTwin: this.checkers.steps.hasTwin,
         isBeyondRepair: () => this.#isBeyondRepair(),
@@ -153,6 +154,7 @@ export class EnsembleRun {
     this.premises.set(STEP_PREMISE, this.checkers.steps.premises);
     this.premises.set(RECOVERY_PREMISE, this.checkers.recoveries.premises);
     this.premises.set("whole state", this.checkers.states.premises);
+    this.premises.set("R5", this.checkers.losses.premises);
     this.premises.set("F8", this.checkers.removedFiles.premises);
     this.premises.set("S1", this.checkers.deadSessions.premises);
     this.premises.set("V1", this.#derived.auditAll());
@@ -222,12 +224,37 @@ export class EnsembleRun {
       : runUntil(this.ensemble.world, this.verdict, this.now + within, condition, POLL_MICROS);
   }
 
+  /** Faults have emptied the voters. They wait for an operator, even if no observer lists them as joined. */
+  #isDataOnObservers(): boolean {
+    const { truth, voters } = this.checkers;
+    const holders = this.ensemble.names.filter(
+      (host) => Math.max(truth.lastOf(host), this.databaseOf(host)?.tree.lastProcessedZxid ?? 0) > 0,
+    );
+    const all = voters.current.voters;
+    return (
+      holders.length > 0 && !all.some((host) => holders.includes(host)) && all.some((host) => truth.mayBeDamaged(host))
+    );
+  }
+
+  /** With `recoverFromBestCopy`, voters that all run need no operator if one of them has an undamaged copy. */
+  #mustAcceptLoss(): boolean {
+    const { losses, voters, truth, repairs } = this.checkers;
+    if (this.scenario.ensemble.recoverFromBestCopy !== true || this.faulty.length > 0) return false;
+    // Only an operator chooses between two histories. Data without epochs may be another one.
+    if (repairs.withoutEpochs.size > 0 || this.ensemble.names.some((host) => truth.hasGivenUpHistory(host)))
+      return false;
+    return voters.current.voters.some(
+      (host) => losses.committedOn(host) > 0 && !voters.current.weightless?.includes(host),
+    );
+  }
+
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
   #isBeyondRepair(): boolean {
     const { repairs, truth, commits } = this.checkers;
-    if (this.operator.refusing.size > 0) return true;
+    if (this.operator.refusing.size > 0 || this.#isDataOnObservers()) return true;
     const waiting = [...repairs.waiting, ...repairs.withoutEpochs];
     if (!waiting.some((host) => truth.mayBeDamaged(host))) return false;
+    if (this.#mustAcceptLoss()) return false;
     const usable = this.ensemble.names.filter((host) => !waiting.includes(host) && !this.faulty.includes(host));
     // A reconfiguration that is logged and not committed needs a quorum of its voters too.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);

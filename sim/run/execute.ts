@@ -6,6 +6,7 @@ import type { Report, RunOptions } from "./report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { checkBusyWaiting } from "../checkers/busy-waiting.ts";
 import { converge, finishLimitOf, recover } from "./phases/recovery.ts";
+import { checkAgreementAfterLoss } from "./phases/after-loss.ts";
 import { failLeader } from "./phases/faulty-leader.ts";
 import { isWaived } from "../faults/waivers.ts";
 import { checkFinalHistory } from "./phases/final-history.ts";
@@ -51,6 +52,7 @@ function runPhases(run: EnsembleRun): void {
   if (run.isOver) return awaitExpectations(run);
   recover(run);
   awaitExpectations(run);
+  checkAgreementAfterLoss(run);
   // Clients that have seen lost writes are never served again, and histories need not converge.
   if (!mustHold(run.waivers, "L1")) return void run.unchecked.push(AFTER_LOSS);
   if (run.has("service")) serveClients(run);

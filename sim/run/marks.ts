@@ -49,7 +49,7 @@ const TABLE = {
   restored: { reportedAs: ["restored"] },
   "too many damaged to repair": {},
   "history set aside": { reportedAs: ["historySetAside"] },
-  "loss accepted": {},
+  "loss accepted": { reportedAs: ["lossAccepted"] },
   "interrupted change of history finished": {
     label: "interrupted TRUNC, SNAP or restore completed",
     reportedAs: ["rewriteResumed"],

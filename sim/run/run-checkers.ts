@@ -25,6 +25,9 @@ import { RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
 import { memberRecovery } from "../checkers/recovery-check/subjects.ts";
 import type { Verdict } from "./verdict.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import { AcceptedLosses } from "../checkers/accepted-losses.ts";
+import { majorityOf } from "../ensemble/electorate.ts";
+import { nameOf } from "../base/names.ts";
 import { RemovedFiles } from "../checkers/removed-files.ts";
 
 /** `ensemble` is read only once the run has begun. */
@@ -37,6 +40,7 @@ interface Run {
 
 export interface RunCheckers extends EnsembleCheckers {
   readonly voters: Voters;
+  readonly losses: AcceptedLosses;
   readonly steps: StepChecker;
   readonly recoveries: RecoveryCheck<PeerActor>;
   readonly files: Files;
@@ -91,7 +95,20 @@ export function runCheckers(
     files: new Files(scenario.config, world, truth, report),
     snapshots: new SnapshotPace(scenario.config, (host) => run.ensemble.host(host).disk, report),
   };
+  const losses = new AcceptedLosses({
+    recoverFromBestCopy: scenario.ensemble.recoverFromBestCopy === true,
+    disks: truth,
+    electoratesOf(host) {
+      const { current, lastSeen } = peerOf(host)!.view;
+      return [current, lastSeen].map((config) => majorityOf(config.voters.map(nameOf), scenario));
+    },
+    contains: (tip, zxid) => guarantees.agreement.contains(tip, zxid),
+    // The specification of Zab has no loss of data.
+    onAccepted: (host) => steps.zab.stopAfter(`${host} accepted a loss of data`),
+    report,
+  });
   const last = {
+    losses,
     states,
     recoveries,
     order: writeOrder(ensemble, truth, reportWrongStep),

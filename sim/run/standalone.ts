@@ -47,13 +47,16 @@ import { finding } from "../base/finding.ts";
 import { afterDelays, diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
 import { checkExpectations, expectationsEndOf } from "./expectations.ts";
-import { checkOpenSteps } from "./unanswered-steps.ts";
+import { mustHold } from "../checkers/waivers/exceptions.ts";
+import { checkOpenSteps, openStepsOf } from "./unanswered-steps.ts";
 import { accountOf } from "./account.ts";
 import { NOTICED_WITHIN, RemovedFiles } from "../checkers/removed-files.ts";
 import { serverClassesOf } from "./server-classes.ts";
 import { watchLogTiming } from "../checkers/log-timing.ts";
 
 const SERVER = "server1";
+/** How long clients keep trying if the server need not serve them. */
+const AFTER_LOSS: Millis = 3000;
 const WAIT_LIMIT: Millis = 10_000;
 
 export function runStandalone(scenario: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
@@ -193,6 +196,9 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     run(end - now(), () => false);
     verdict.checkUnlessFailed(() => checkExpectations(scenario, history, [], report));
   };
+  // The server then refuses to start, or refuses the clients that have seen the lost txns.
+  const hasLostData = (): boolean =>
+    now() > scenario.calmAt + AFTER_LOSS && (operator.refusing.size > 0 || !mustHold(waivers, "L1"));
   const checkLiveness = (): void => {
     const healedAt = world.now;
     ensemble.heal();
@@ -200,8 +206,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     const isChecked = (): boolean => disks.removals.open.size === 0;
     if (!isChecked() && run(afterDelays(world, NOTICED_WITHIN), isChecked) !== "when")
       report("F8", finding`removed files are not written again`);
-    expect("clients do not finish", settled, DONE_WITHIN + WAIT_LIMIT);
+    const isFinished = (): boolean => settled() || (hasLostData() && openStepsOf(scenario, history).length === 0);
+    expect("clients do not finish", isFinished, DONE_WITHIN + WAIT_LIMIT);
     awaitExpectations();
+    if (hasLostData() && !settled()) return report("L1", finding`clients do not finish`);
     if (verdict.isOver) return;
     // The first attempt may only discover a half-open connection.
     const [isDelayed, serve] = [world.delayLeft > 0, (): boolean => serveAll() || serveAll()];

@@ -59,7 +59,7 @@ function waiversOfFaults(scenario: Scenario, tookEffect: (one: ScheduledFault) =
   }
   if (config.reconfigEnabled === true) return waiversOf(faults, servers, Infinity, tookEffect);
   // The other voters need time to notice that one is down, and to agree. With weights or groups they may be no quorum.
-  const within = isHierarchical(scenario) ? Infinity : 500 + timeoutsOf(scenario);
+  const within = isHierarchical(scenario) || voters === 1 ? Infinity : 500 + timeoutsOf(scenario);
   return waiversOf(faults, servers.slice(0, voters), within, tookEffect);
 }
 

@@ -22,7 +22,6 @@ export function formatIneffective(scenario: Scenario): string[] {
     ...ignoredSettings(scenario),
     ...ignoredTtls(scenario),
     ...idleFaults(scenario),
-    ...unwaivedLoss(scenario),
     ...shortTimeouts(scenario),
   ];
 }
@@ -90,11 +89,6 @@ export function* ignoredSettings(scenario: Scenario): Iterable<string> {
     ...(["trouble", "weights", "groups", "quorumSasl"] as const).filter((key) => Boolean(scenario[key])),
   ];
   if (ignored.length > 0) yield `A standalone server ignores ${list(ignored)}.`;
-}
-
-function unwaivedLoss({ ensemble, procedure, standalone }: Scenario): string[] {
-  if (ensemble.recoverFromBestCopy !== true || procedure !== undefined || standalone === true) return [];
-  return ['ensemble.recoverFromBestCopy violates R1 when it takes effect; only a "procedure" may accept a loss.'];
 }
 
 function idleFaults({ faults }: Scenario): string[] {

@@ -114,8 +114,9 @@ export class ZabSteps extends Steps<State> {
     const applied = this.applied(host, undefined, state);
     return [...txns].some(([zxid, txn]) => {
       const { type, clientId } = readTxnHeader(new Reader(txn));
-      // A standalone server's txns all count.
-      return type === OpCode.closeSession && clientId === session && (applied < 0 || contains(state, applied, zxid));
+      if (type !== OpCode.closeSession || clientId !== session) return false;
+      // A standalone server's txns all count. Once the steps are unchecked, `state` lacks the later epochs.
+      return applied < 0 || (this.isOff ? zxid <= applied : contains(state, applied, zxid));
     });
   }
 
@@ -167,15 +168,8 @@ export class ZabSteps extends Steps<State> {
     return this.state.configs[0]!;
   }
 
-  /**
-   * Zab ends where a loss of committed txns is accepted: an operator has allowed it, and a looking server has skipped
-   * 1,000 epochs on its disk. Outside procedures, faults must also have left no quorum of intact disks.
-   */
-  acceptLoss({ name }: Server): void {
-    const { names, disks } = this.setup;
-    const intact = new Set(names.filter((one) => !disks.mayBeDamaged(one) && !this.server(one).isDamaged));
-    if (this.state.configs.some((one) => !one.isQuorum(intact))) this.stopAfter(`${name} accepted a loss of data`);
-  }
+  /** A looking server has skipped 1,000 epochs on its disk. Only the steps of a procedure are checked beyond that. */
+  acceptLoss(_server: Server): void {}
 
   /** A leader's choice of an epoch shows when it first uses one. */
   chooseEpoch(server: Server, term: Term, epoch: number): void {

@@ -15,6 +15,8 @@ export interface Circumstances extends Waivers {
   readonly hasHiddenLoss?: boolean;
   /** The invariants that the running probe breaks on purpose. */
   readonly provoked?: readonly InvariantId[] | undefined;
+  /** The members that have accepted a loss as R5 allows, and have not served since. */
+  readonly accepting?: ReadonlySet<string>;
   readonly hasTwin?: boolean;
   /** A standalone server refuses to start on corrupt files. */
   readonly refusesFiles?: boolean;
@@ -69,6 +71,14 @@ export const EXCEPTIONS: readonly Exception[] = [
     scenario: "standalone-refuses",
     invariants: ["L1"],
     applies: ({ refusesFiles = false }) => refusesFiles,
+  },
+  {
+    reason: "A member that has accepted a loss votes without its history, and fewer than a quorum hold the best copy.",
+    scenario: "accepted-loss",
+    invariants: ["R1", "R4", "D1", "D4", "D9"],
+    applies: ({ accepting = new Set(), invariant, subjects }) =>
+      invariant === "D1" ? subjects.holders !== undefined && accepting.size > 0 : accepting.has(subjects.server!),
+    evenIfStrict: true,
   },
   {
     reason: "A wiped voter cannot abstain if no quorum knows that it has been a member.",

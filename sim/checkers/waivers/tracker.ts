@@ -28,6 +28,8 @@ import { EPOCH_FILES } from "../../../core/storage/epochs.ts";
 import type { Exit } from "../../world/host/types.ts";
 import { RemovalWindows } from "../disk/removal-windows.ts";
 
+const ACCEPTED_LOSS = "recoverFromBestCopy has given up writes that only damaged voters had";
+
 /** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
 function showsLostHistory(invariant: InvariantId, { holders }: Subjects): boolean {
   return ["I1", "I2", "I4", "I6", "D8"].includes(invariant) || (invariant === "D1" && holders === undefined);
@@ -51,6 +53,8 @@ export class WaiverTracker implements Waivers, Observer {
   readonly observers: readonly Observer[] = [this, this.#loss];
   readonly #wipes: Wipes;
   #isHistoryLost = false;
+  /** Empty until an accepted loss has really given up a committed txn. */
+  #acceptedLoss: readonly Waiver[] = [];
 
   /** `fixed`: the caller's own waivers, which apply from the start instead. */
   constructor(scenario: Scenario, diskOf: (host: string) => Disk, fixed: Waivers | undefined) {
@@ -59,12 +63,15 @@ export class WaiverTracker implements Waivers, Observer {
     this.#scenario = { ...scenario, strict: false, faults: scenario.faults.filter(({ fault }) => !namesRole(fault)) };
     this.#diskOf = diskOf;
     this.#fixed = fixed;
-    this.#wipes = new Wipes(majorityOf(serversOf({ ...scenario, observers: 0 }), scenario), diskOf);
+    const electorate = majorityOf(serversOf({ ...scenario, observers: 0 }), scenario);
+    this.#wipes = new Wipes(electorate, diskOf, scenario.ensemble.recoverFromBestCopy === true);
   }
 
   get givesUp(): readonly Waiver[] {
     // The operator still has to know which servers may exit.
-    return this.#inForce.filter(({ what }) => !this.#isStrict || what === "uptime" || what === "memory");
+    return [...this.#inForce, ...this.#acceptedLoss].filter(
+      ({ what }) => !this.#isStrict || what === "uptime" || what === "memory",
+    );
   }
 
   get #inForce(): readonly Waiver[] {
@@ -86,14 +93,23 @@ export class WaiverTracker implements Waivers, Observer {
     return !others.some((one) => losesDurableData(one, faults));
   }
 
-  /** Call it at each violation, because one may show that commits are lost. */
-  circumstancesAt(invariant: InvariantId, subjects: Subjects): Circumstances {
+  /** Call it at each violation, because one may show that commits are lost. See `AcceptedLosses` for `losingCommits`. */
+  circumstancesAt(
+    invariant: InvariantId,
+    subjects: Subjects,
+    losingCommits: ReadonlySet<string> = new Set(),
+  ): Circumstances {
     if (this.#fixed !== undefined)
       return { ...this.#fixed, hasHiddenLoss: this.#isStrict && !this.#onlyDetectableWipes };
     const voters = serversOf({ ...this.#scenario, observers: 0 });
     this.#isHistoryLost ||=
       !this.#isStrict && showsLostHistory(invariant, subjects) && voters.some((host) => this.#loss.counted.has(host));
-    return { givesUp: this.#inForce, voters, hasHiddenLoss: !this.#onlyDetectableWipes };
+    // The snapshot of the best copy may hold some effects of the lost txns, which the model lacks (D6, F6).
+    if (losingCommits.size > 0 && (showsLostHistory(invariant, subjects) || invariant === "D6" || invariant === "F6"))
+      this.#acceptedLoss = [{ what: "durability", because: ACCEPTED_LOSS, hosts: [...losingCommits] }];
+    // An accepted loss does not excuse a violation of its own conditions.
+    const givesUp = invariant === "R5" ? this.#inForce : [...this.#inForce, ...this.#acceptedLoss];
+    return { givesUp, voters, hasHiddenLoss: !this.#onlyDetectableWipes };
   }
 
   onAdopted(host: string, epoch: number): void {

@@ -22,8 +22,11 @@ export class Wipes {
   readonly #diskOf: (host: string) => Disk;
   /** Voters that have adopted no epoch since they lost their disks. */
   readonly #empty = new Set<string>();
+  readonly #asksAll: boolean;
 
-  constructor(electorate: Electorate, diskOf: (host: string) => Disk) {
+  /** `asksAll`: with `recoverFromBestCopy`, an empty voter waits for all voters, or for one with a history. */
+  constructor(electorate: Electorate, diskOf: (host: string) => Disk, asksAll: boolean = false) {
+    this.#asksAll = asksAll;
     this.#electorate = electorate;
     this.#diskOf = diskOf;
   }
@@ -40,6 +43,8 @@ export class Wipes {
   check(): void {
     for (const host of this.#empty) {
       const unaware = this.#electorate.voters.filter((voter) => !joinedOn(this.#diskOf(voter)).includes(host));
+      const areEmpty = unaware.every((voter) => this.#empty.has(voter));
+      if (this.#asksAll && areEmpty && unaware.length < this.#electorate.voters.length) continue;
       this.isUndetectable ||= this.#electorate.isQuorum(new Set([host, ...unaware]));
     }
   }

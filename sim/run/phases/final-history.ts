@@ -48,8 +48,8 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const restored = checkRestores(run.admin.restores, logged, (zxid) => chain.includes(zxid), report);
   run.premises.set("B1", run.admin.restores.length);
   // A restore or a loss of data (any waiver except `uptime`, which only lets a server exit) may begin another history.
-  if (run.admin.restores.length === 0 && run.waivers.givesUp.every(({ what }) => what === "uptime"))
-    setAside.check(chain, report);
+  const hasLoss = run.checkers.losses.premises > 0 || run.waivers.givesUp.some(({ what }) => what !== "uptime");
+  if (run.admin.restores.length === 0 && !hasLoss) setAside.check(chain, report);
   const membersBefore = (zxid: number): string | undefined => {
     const base = steps.zab.state.configs.find(({ version }) => version === zxid)?.base;
     return base && (base.lines ?? run.ensemble.members);

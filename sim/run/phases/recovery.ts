@@ -41,13 +41,22 @@ function recoverQuorum(run: EnsembleRun): void {
   const absent = down[Math.abs(scenario.seed) % down.length];
   const others = ensemble.names.filter((name) => name !== absent);
   const isQuorum = run.checkers.voters.current.isQuorum(new Set(others));
-  if (absent === undefined || !isQuorum || scenario.config.reconfigEnabled === true) return;
+  if (absent === undefined || !isQuorum || scenario.config.reconfigEnabled === true || mayAwaitAll(run, others)) return;
   ensemble.start(...others, ...clientsOf(scenario));
   run.faulty = [absent];
   run.expect("L3", finding`only ${{ host: absent }} is down, and there is no leader`, run.limitAfterDelays, () =>
     ensemble.united(others),
   );
   run.faulty = [];
+}
+
+/** With `recoverFromBestCopy`, a first start and an accepted loss need every voter. */
+function mayAwaitAll({ scenario, checkers: { truth, voters } }: EnsembleRun, present: readonly string[]): boolean {
+  if (scenario.ensemble.recoverFromBestCopy !== true) return false;
+  const undamaged = present.filter((host) => voters.current.voters.includes(host) && !truth.mayBeDamaged(host));
+  return (
+    !voters.current.isQuorum(new Set(undamaged)) || undamaged.every((host) => truth.epochOf(host, "currentEpoch") <= 0)
+  );
 }
 
 /** All servers have applied the same txns, and have the role that the configuration gives them. */

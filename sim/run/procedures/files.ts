@@ -19,7 +19,7 @@ import { idle } from "../../world/idle-actor.ts";
 export type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 
 const CURRENT = /^(data|log)\/version-2\/(?!(damaged|truncated|replaced)-)/;
-const SNAPSHOT = /^data\/version-2\/snapshot\.[0-9a-f]+$/;
+const SNAPSHOT = /^data\/version-2\/snapshot\.[0-9a-f]+(\.gz|\.snappy)?$/;
 const LOG = /^(data|log)\/version-2\/log\.[0-9a-f]+$/;
 const SET_ASIDE = /^(data|log)\/(set-aside\.[^/]+)\//;
 const KEPT = /(?<=\/version-2\/)((?:damaged|truncated|replaced)-\d+)-/;

@@ -2,6 +2,7 @@
 import { PeerActor } from "../../../core/server/peer/peer.ts";
 import { StandaloneActor } from "../../../core/server/standalone.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
+import { AcceptedLosses } from "../../checkers/accepted-losses.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import { writeOrder } from "../../checkers/disk/write-order.ts";
 import type { Subject } from "../../checkers/recovery-check/recovery-check.ts";
@@ -33,6 +34,7 @@ export class ProcedureChecks {
   readonly #servers: ServerSteps;
   readonly #sessions: SessionSteps;
   readonly #recoveries: RecoveryCheck<Process>;
+  readonly #losses: AcceptedLosses;
   readonly #backups = new Map<string, { readonly branch: Branch; readonly isDamaged: boolean }>();
   /** Servers that were given damaged files, until they serve. */
   readonly #damaged = new Set<string>();
@@ -83,6 +85,16 @@ export class ProcedureChecks {
       onDurable: (host, zxid) => void this.#durable.set(host, zxid),
       onRole: (host, _role, epoch) => void (epoch > 0 && this.#damaged.delete(host)),
     };
+    this.#losses = new AcceptedLosses({
+      recoverFromBestCopy: scenario.ensemble.recoverFromBestCopy === true,
+      disks,
+      electoratesOf(host) {
+        const { current, lastSeen } = (processes.get(host) as PeerActor).view;
+        return [current, lastSeen].map(({ voters }) => majorityOf(voters.map((id) => deployment.nameOf(id, host))));
+      },
+      report: verdict.report,
+    });
+    world.hear(this.#losses);
     const order = writeOrder(() => ensemble, disks, verdict.reportWrongStep);
     for (const listener of [members, zab, servers, this.#sessions, this.#recoveries, order]) world.hear(listener);
     listen(world.network, this.#sessions, new PeerSteps(zab, this.#sessions));
@@ -129,6 +141,7 @@ export class ProcedureChecks {
     const { branch, isDamaged = false } = (from === undefined ? undefined : this.#backups.get(from)) ?? {};
     this.#zab.restart(server, branch, isDamaged);
     this.#recoveries.forget(server);
+    this.#losses.noteDamage(server);
     if (isDamaged) this.#damaged.add(server);
     else this.#damaged.delete(server);
     this.#durable.delete(server);
@@ -136,6 +149,7 @@ export class ProcedureChecks {
 
   damaged(server: string): void {
     this.#zab.reconfigure(server);
+    this.#losses.noteDamage(server);
     this.#damaged.add(server);
   }
 
@@ -167,11 +181,7 @@ export class ProcedureChecks {
         }
         const model = zab.isPure(host) ? modelOf(zab.state, zab.historyOf(zxid)) : undefined;
         if (model === undefined) return zab.skip("recovered trees of an unknown history");
-        // No digest covers sessions, so a standalone server may not notice that it has lost a log with only those.
-        const hasSessions = copy instanceof PeerActor || least === undefined;
-        const difference =
-          model.difference(tree, CONFIG_PATH) ??
-          (hasSessions ? model.sessionDifference(sessions.committed()) : undefined);
+        const difference = model.difference(tree, CONFIG_PATH) ?? model.sessionDifference(sessions.committed());
         if (difference !== undefined) report("D6", finding`${found}, but ${difference}`);
       },
     };

@@ -6,8 +6,57 @@ import { readScenario, runScenario } from "../../../sim/index.ts";
 import type { Tie } from "../../support/ties/ties.ts";
 import { patch } from "../../support/ties/ties.ts";
 
+const COMPLETENESS = "core/storage/completeness.js";
+const NEW_VOTERS = {
+  file: "core/server/data-loss/acceptance.js",
+  find: "|| «mayElectWithNewVoters(s)»",
+  replace: "false",
+};
+
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
+  // Both the mark of a SNAP and the lineage show that the member had a history.
+  "trust-empty-member-forgets-its-snapshot": {
+    bug: {
+      violates: "D4",
+      edits: [
+        { file: "core/storage/history-marks.js", find: "named === undefined", replace: "true" },
+        { file: COMPLETENESS, find: "(yield* Lineage.spansIn(io, data)).length === 0", replace: "true" },
+      ],
+    },
+  },
+  "trust-empty-without-digest-starts-with-partial-tree": {
+    bug: patch("D6", COMPLETENESS, "loaded === undefined", "false"),
+  },
+  "standalone-starts-without-a-middle-log": {
+    bug: patch("D6", COMPLETENESS, "isGapMarked(marksIn(data), last, zxid)", "false"),
+  },
+  "removed-directory-stalls-writes-until-next-check": {
+    bug: patch("L8", "core/server/file-check.js", "«!this.isSuspended» && this.#server.log()", "false"),
+  },
+  // The voters stop waiting for the observer, and elect a leader as at any first start.
+  "first-start-accepts-a-loss-when-observer-is-late": {
+    bug: {
+      violates: "R5",
+      edits: [{ file: "core/server/data-loss/table.js", find: 'hold !== "members"', replace: "true" }, NEW_VOTERS],
+    },
+  },
+  // Voters that only wait for the other members have lost nothing.
+  "damaged-voter-beside-new-voters": { bug: { violates: "R5", edits: [NEW_VOTERS] } },
+  // An emptied member does not lead by the votes that its former history got.
+  "vote-outlives-the-data-of-its-candidate": {
+    bug: patch("L2", "core/election/additions/stale-candidacy.js", "vote.leader !== host.myId", "true"),
+    reaches: "loss accepted",
+  },
+  // An empty voter keeps waiting for the voter that has the data.
+  "empty-voter-passes-on-a-list-of-joined-voters": {
+    bug: patch("R4", "core/server/data-loss/table.js", "report?.currentEpoch ?? 0", "report?.joined.length ?? 0"),
+  },
+  // The salvaged tree has effects of lost txns, so a DIFF would give a lagging member another tree.
+  "best-copy-ends-inside-its-snapshot": {
+    bug: patch("R5", "core/storage/lineage-file.js", "fuzzyUntil <= lastZxid", "true"),
+    reaches: "loss accepted",
+  },
   // A leader whose old logs lack a whole epoch sends a SNAP.
   "diff-from-logs-with-a-removed-epoch": {
     bug: patch("A3", "core/storage/log-tail.js", "this.hasTxnsBetween(last, zxid)", "false"),
@@ -157,6 +206,17 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
 
 /** Runs of a correct ensemble for which a checker reported a violation. The bug is the checker's. */
 export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
+  "expiry-is-committed-after-an-accepted-loss": {
+    bug: patch("E2", "sim/checkers/steps/zab-steps.js", "«this.isOff» ? zxid <= applied", "false"),
+  },
+  "only-an-observer-has-data": { bug: patch("L1", "sim/run/ensemble-run.js", "this.#isDataOnObservers()", "false") },
+  "best-copy-has-effects-of-lost-txns": {
+    bug: patch("D6", "sim/checkers/waivers/tracker.js", 'invariant === "D6"', "false"),
+  },
+  "standalone-server-loses-its-disk": { bug: patch("D5", "sim/scenario/bounds.js", "voters === 1", "false") },
+  "backup-has-compressed-snapshots": {
+    bug: patch("R2", "sim/run/procedures/files.js", "«SNAPSHOT.test(name)» || LOG", "false"),
+  },
   "local-close-at-the-initial-counter": {
     bug: patch("C6", "sim/checkers/history/syncs.js", "isNoWrite(known)", "false"),
   },

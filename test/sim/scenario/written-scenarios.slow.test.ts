@@ -153,13 +153,6 @@ test.each([
   expect(() => run({ faults })).toThrow(new RegExp(`^(.*${problem}.*\n){5}and 2 more problems$`));
 });
 
-test("a timeline warns that recoverFromBestCopy violates R1 outside a procedure, as it then does", () => {
-  const faults = ["server1", "server2"].map((host) => at(100, { kind: "loseDisk", host, down: 20 }));
-  const { opening, report } = run({ ensemble: { recoverFromBestCopy: true }, faults, phases: [], calmAt: 300 });
-  expect(opening[1]).toContain("ensemble.recoverFromBestCopy violates R1");
-  expect(report.violation?.invariant).toBe("R1");
-});
-
 test.each([[[0, 5]], [[5, 1]]])("a turn of %j is refused with the range that is allowed", (turn) => {
   expect(() => run({ turn })).toThrow("turn: expected [least, most], from 1 to 60000000");
 });

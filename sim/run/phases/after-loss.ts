@@ -1,0 +1,36 @@
+/** Once an accepted loss has given up committed txns, no model describes the tree. The servers must still agree on it. */
+import type { DataTree } from "../../../core/tree/data-tree.ts";
+import { finding } from "../../base/finding.ts";
+import type { EnsembleRun } from "../ensemble-run.ts";
+
+export function checkAgreementAfterLoss(run: EnsembleRun): void {
+  const { ensemble, checkers } = run;
+  if (checkers.losses.losingCommits.size === 0) return;
+  const treeOf = (host: string): DataTree => run.databaseOf(host)!.tree;
+  const [first = "", ...others] = ensemble.names;
+  const haveConverged = (): boolean =>
+    ensemble.united() && others.every((host) => treeOf(host).shownZxid === treeOf(first).shownZxid);
+  if (ensemble.united()) run.runUntil(run.recoveryLimit, haveConverged);
+  if (!haveConverged()) return;
+  for (const host of others) {
+    const path = firstDifference(treeOf(first), treeOf(host), "/");
+    if (path !== undefined)
+      run.report("R5", finding`after an accepted loss, ${{ path }} differs on ${{ hosts: [first, host] }}`);
+  }
+}
+
+function firstDifference(one: DataTree, other: DataTree, path: string): string | undefined {
+  if (describe(one, path) !== describe(other, path)) return path;
+  for (const name of one.children(one.find(path))) {
+    const child = `${path === "/" ? "" : path}/${name}`;
+    // Each server writes the configuration and the quota counts there by itself.
+    const difference = child === "/zookeeper" ? undefined : firstDifference(one, other, child);
+    if (difference !== undefined) return difference;
+  }
+  return undefined;
+}
+
+function describe(tree: DataTree, path: string): string {
+  const node = tree.find(path);
+  return [tree.czxid(node), tree.mzxid(node), tree.cversion(node), ...tree.children(node).toSorted()].join("/");
+}

@@ -1,0 +1,98 @@
+import { expect, test } from "vitest";
+import { clientAt } from "../../../scenarios/client-at.ts";
+import { crashAt, faultAt } from "../../../sim/faults/records.ts";
+import { runScenario, scenario, writeScenario } from "../../../sim/index.ts";
+import { expectToCatch, patch } from "../../support/ties/ties.ts";
+
+const ACCEPTANCE = "core/server/data-loss/acceptance.js";
+const wipe = (host) => faultAt(600, { kind: "loseDisk", host, down: 20 });
+const lose = (host, files) => faultAt(600, { kind: "loseFiles", host, files, down: 20 });
+const MAJORITY = [wipe("server2"), wipe("server3")];
+const LAGGING = crashAt(300, "server1", { down: 400 });
+
+function losing(faults, more = {}) {
+  const steps = [200, 400, 450].map((at) => ({ at, op: "create", path: `/n${at}` }));
+  const ensemble = { recoverFromBestCopy: true, syncLimit: 2 };
+  return scenario({
+    ensemble,
+    clients: [clientAt("server3", steps)],
+    faults,
+    calmAt: 2500,
+    phases: ["quorum"],
+    ...more,
+  });
+}
+const lostCommits = ({ waived }) => waived.givesUp.filter(({ what }) => what === "durability");
+
+test("an accepted loss that gives up no committed write leaves the clients' results checked, even in a strict run", () => {
+  const faults = [lose("server2", "logs"), lose("server3", "snapshots")];
+  for (const given of [losing(MAJORITY), losing(faults, { strict: true })]) {
+    const report = runScenario(given);
+    expect([report.violation, lostCommits(report), report.marks.has("loss accepted")]).toEqual([undefined, [], true]);
+    expect([...report.premises.keys()]).toContain("C8");
+  }
+});
+
+test("writes that only damaged voters had are waived as lost, unless the run is strict", () => {
+  const report = runScenario(losing([LAGGING, ...MAJORITY]));
+  expect(report.violation).toBeUndefined();
+  expect(lostCommits(report)).toMatchObject([{ because: expect.stringContaining("recoverFromBestCopy") }]);
+  expect(runScenario(losing([LAGGING, ...MAJORITY], { strict: true })).violation?.invariant).toBe("D1");
+});
+
+test("a first start without the observer accepts no loss", () => {
+  const { violation, marks } = runScenario(losing([crashAt(0, "server4", { down: 2400 })], { observers: 1 }));
+  expect([violation, marks.has("loss accepted")]).toEqual([undefined, false]);
+});
+
+test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => {
+  const shortened = [lose("server2", "newestLog"), lose("server3", "newestLog")];
+  const rolling = { config: { txnLogSizeLimit: 1 } };
+  const trials = {
+    "a voter is down": [
+      losing([crashAt(500, "server1", { down: 1900 }), ...shortened], rolling),
+      patch("R5", ACCEPTANCE, "voters.length === view.voters().length", "true"),
+    ],
+    "the undamaged voters are a quorum": [
+      losing([crashAt(0, "server4", { down: 2400 })], { observers: 1 }),
+      {
+        violates: "R5",
+        edits: [
+          { file: "core/server/data-loss/table.js", find: 'hold !== "members"', replace: "true" },
+          { file: ACCEPTANCE, find: "|| «mayElectWithNewVoters(s)»", replace: "false" },
+        ],
+      },
+    ],
+    "the undamaged copy is given up": [
+      losing(shortened, rolling),
+      {
+        violates: "R5",
+        edits: [
+          {
+            file: ACCEPTANCE,
+            find: "best?.zxid !== 0 || mayBeEmpty ? best : undefined",
+            replace: "best && voters.find(({ id }) => id === 3)",
+          },
+          {
+            file: "core/storage/epochs.js",
+            find: "Math.max(1, this.current, epochOf(last))",
+            replace: "this.accepted",
+          },
+        ],
+      },
+    ],
+    "the setting is off": [
+      losing(MAJORITY, { ensemble: {} }),
+      patch("R5", "core/server/data-loss/rejoin.js", "ensemble.recoverFromBestCopy === true", "true"),
+    ],
+    "the member does not report the loss": [
+      losing(shortened),
+      patch("R1", "core/server/data-loss/rejoin.js", 'cx.facts.mark?.("lossAccepted")', "undefined"),
+    ],
+    "no loss is accepted": [
+      losing(shortened),
+      patch("L1", "core/server/data-loss/table.js", "unattendedCopy(s)", "undefined"),
+    ],
+  };
+  expectToCatch(Object.entries(trials).map(([name, [one, bug]]) => ({ name, text: writeScenario(one), bug })));
+});
