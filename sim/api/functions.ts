@@ -16,7 +16,12 @@ import { forProgram } from "../run/server-classes.ts";
 
 /** Fills in the defaults of a partial scenario. It warns of unknown fields; a run validates the rest. */
 export function scenario(
-  given: Partial<Omit<Scenario, "clients">> & { clients?: readonly Partial<ClientPlan>[] },
+  given: Partial<Omit<Scenario, "clients" | "network" | "disk" | "clocks">> & {
+    clients?: readonly Partial<ClientPlan>[];
+    network?: Partial<Scenario["network"]>;
+    disk?: Partial<Scenario["disk"]>;
+    clocks?: readonly Partial<Scenario["clocks"][number]>[];
+  },
 ): Scenario {
   warnOfUnknownOptions("scenario", given, SCENARIO_FIELDS);
   for (const client of given.clients ?? []) warnOfUnknownOptions("A scenario's client", client, CLIENT_FIELDS);

@@ -1,6 +1,13 @@
 /** Reads and writes scenario files. */
 import * as v from "valibot";
-import { DEFAULT_CLIENT, DEFAULT_SCENARIO, HEAL_TIME_MAX, PHASE_NAMES, ScenarioError } from "./scenario.ts";
+import {
+  DEFAULT_CLIENT,
+  DEFAULT_SCENARIO,
+  HEAL_TIME_MAX,
+  PHASE_NAMES,
+  scenario as filledIn,
+  ScenarioError,
+} from "./scenario.ts";
 import { EARLIER_TROUBLE_NAMES, TROUBLE_NAMES } from "./troubles.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "./settings.ts";
 import type { EarlierTroubleName } from "./troubles.ts";
@@ -176,12 +183,7 @@ export function readScenario(json: string): Scenario {
   }
   const file = read(SCENARIO_FILE, input, (problems) => new ScenarioError(problems));
   const { version: _version, failure: _failure, $schema: _schema, ...output } = file;
-  const scenario = {
-    ...output,
-    network: { ...FAST_NETWORK, ...output.network },
-    disk: { ...FAST_DISK, ...output.disk },
-    clocks: output.clocks.map((clock) => ({ ...STEADY_CLOCK, ...clock })),
-  } as Scenario;
+  const scenario = filledIn(output);
   const problems = [...problemsOf(scenario)];
   if (problems.length > 0) throw new ScenarioError(formatProblems(problems));
   return unrolled(scenario);

@@ -1,6 +1,7 @@
 import type { Millis } from "../../core/actor.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import type { ClockProfile } from "../world/host/clock.ts";
+import { STEADY_CLOCK } from "../world/host/clock.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
 import type { Range } from "../base/random.ts";
@@ -177,13 +178,27 @@ export const DEFAULT_SCENARIO: Scenario = Object.freeze<Scenario>({
 
 /** Fills in the defaults of a partial scenario. It does not validate it. */
 export function scenario(
-  given: Partial<Omit<Scenario, "clients">> & { clients?: readonly Partial<ClientPlan>[] },
+  given: Partial<Omit<Scenario, "clients" | "network" | "disk" | "clocks">> & {
+    clients?: readonly Partial<ClientPlan>[];
+    network?: Partial<NetworkProfile>;
+    disk?: Partial<DiskProfile>;
+    clocks?: readonly Partial<ClockProfile>[];
+  },
 ): Scenario {
+  const { network, disk, clocks, clients, ...rest } = given;
   return {
-    ...DEFAULT_SCENARIO,
-    ...given,
-    clients: (given.clients ?? []).map((client) => ({ ...DEFAULT_CLIENT, ...client })),
+    ...withDefaults(DEFAULT_SCENARIO, rest),
+    network: withDefaults(FAST_NETWORK, network),
+    disk: withDefaults(FAST_DISK, disk),
+    clocks: (clocks ?? []).map((clock) => withDefaults(STEADY_CLOCK, clock)),
+    clients: (clients ?? []).map((client) => withDefaults(DEFAULT_CLIENT, client)),
   };
+}
+
+/** As in JSON, a field that is undefined counts as absent. */
+function withDefaults<T extends object>(defaults: T, given: Partial<T> | undefined): T {
+  if (given === undefined) return defaults;
+  return { ...defaults, ...Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) };
 }
 
 /** Servers in order of id, observers last. */
