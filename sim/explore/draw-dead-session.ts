@@ -15,7 +15,8 @@ import type { Step } from "../workload/steps.ts";
 import { withLibraryClients } from "./draw-library-clients.ts";
 import { withPhases } from "./draw-phases.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
-import { drawConfig, drawDisk, drawEnsembleConfig, drawNetwork } from "./draw-scenario.ts";
+import { drawDisk, drawNetwork } from "./draw-scenario.ts";
+import { drawSettings } from "./draw-settings.ts";
 import { faultAt } from "../faults/records.ts";
 
 const FAULT_AT: Millis = 600;
@@ -73,20 +74,23 @@ export function drawDeadSession(seed: number, nth: number, options: DrawOptions)
   const voters = options.servers ?? pick(prng, [3, 3, 3, 5]);
   if (voters < 3) return undefined;
   const observers = prng.chance(1, 4) ? 1 : 0;
-  const fixed = { ...(cause.readOnly && { readOnlyModeEnabled: true }), ...options.config };
-  const config = drawConfig(prng.fork("config"), FAST_ENSEMBLE.tickTime, fixed);
+  const settings = drawSettings(prng.fork("settings"), {
+    run: "random",
+    voters,
+    config: {
+      tickTime: FAST_ENSEMBLE.tickTime,
+      ...(cause.readOnly && { readOnlyModeEnabled: true }),
+      ...options.config,
+    },
+    ensemble: { ...(cause.syncLimit && { syncLimit: drawFrom(prng, cause.syncLimit) }), ...options.ensemble },
+  });
   const base = scenario({
     name: `seed-${seed}`,
     about: "A session expires while its client could still hear from its server.",
     seed,
     voters,
     observers,
-    config,
-    ensemble: {
-      ...drawEnsembleConfig(prng.fork("ensemble"), config),
-      ...(cause.syncLimit !== undefined && { syncLimit: drawFrom(prng, cause.syncLimit) }),
-      ...options.ensemble,
-    },
+    ...settings,
     // A short connect timeout gets the client past the unreachable servers, and back to its own.
     network: { ...drawNetwork(prng.fork("network")), connectTimeout: [20_000, 80_000] },
     disk: drawDisk(prng.fork("disk")),

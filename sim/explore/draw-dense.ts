@@ -21,7 +21,8 @@ import { isPossibleUnder } from "../workload/library/chroot.ts";
 import type { Focus, Targets } from "./dense-focuses.ts";
 import { FOCUSES, standaloneFocus } from "./dense-focuses.ts";
 import { drawDenseClients } from "./draw-dense-clients.ts";
-import { drawDenseConfig, drawDenseEnsemble, drawLimits } from "./draw-dense-settings.ts";
+import { drawLimits } from "./draw-limits.ts";
+import { drawSettings } from "./draw-settings.ts";
 import { withMisbehaviour } from "./draw-misbehaviour.ts";
 import { withRestores } from "./draw-features.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
@@ -100,7 +101,7 @@ function drawWith(
   options: DrawOptions,
 ): DenseRun {
   const isSaturated = load !== "steady";
-  const settings = drawSettings(prng, focus, isSaturated, options);
+  const settings = drawSetup(prng, focus, isSaturated, options);
   const tick = tickOf(settings.config);
   const until = WARM_UP + Math.max((isSaturated ? 500 : 200) + prng.below(isSaturated ? 200 : 700), 8 * tick);
   // Clients and faults pause while a server waits for read-only mode.
@@ -151,7 +152,7 @@ function withIds(base: Scenario, prng: Prng): Scenario {
 }
 
 /** The campaign's options prevail over the focus, and the focus over what is drawn. */
-function drawSettings(
+function drawSetup(
   prng: Prng,
   focus: Focus,
   isSaturated: boolean,
@@ -159,22 +160,17 @@ function drawSettings(
 ): Partial<Scenario> & Pick<Scenario, "config" | "ensemble"> {
   const voters = options.servers ?? focus.voters ?? pick(prng, [3, 3, 3, 3, 3, 3, 3, 2, 4, 5]);
   const observers = focus.observers ?? (prng.chance(1, 4) ? 1 : 0);
-  // With three voters, the clients find room at other servers.
-  const maxCnxns = voters > 2 && prng.chance(1, 10) && { maxCnxns: 2 };
   // A campaign's own settings, such as a low initLimit, may not work with the shortest ticks.
   const tick = (options.config ?? options.ensemble) && { tickTime: FAST_ENSEMBLE.tickTime };
   // Most events would otherwise be those of snapshots.
   const rareSnapshots = isSaturated && { snapCount: 30 + prng.below(100) };
-  const config = drawDenseConfig(prng.fork("config"), {
-    ...tick,
-    ...maxCnxns,
-    ...rareSnapshots,
-    ...focus.config,
-    ...options.config,
+  const { config, ensemble: drawn } = drawSettings(prng.fork("settings"), {
+    run: "dense",
+    voters,
+    config: { ...tick, ...rareSnapshots, ...focus.config, ...options.config },
+    ensemble: { ...focus.ensemble, ...options.ensemble },
   });
   const isStatic = config.reconfigEnabled !== true;
-  const leaderServes = voters > 2 && !maxCnxns && isStatic && prng.chance(1, 10) && { leaderServes: false };
-  const drawn = drawDenseEnsemble(prng.fork("ensemble"), config);
   // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
   const mayBeFuzzy = config.closeSessionTxnEnabled !== false;
   const network = drawNetwork(prng, mayBeFuzzy && (focus.isNarrow ?? prng.chance(1, 2)));
@@ -187,7 +183,7 @@ function drawSettings(
   // The checkers take a setWatches for one step. So only that of a `misbehave` step may have to wait between slices.
   if (limits.setWatchesWholeBytes !== undefined && (limits.turnWork ?? limits.sendQueueHighBytes) !== undefined)
     limits.setWatchesWholeBytes += 1400;
-  const ensemble = { ...drawn, ...leaderServes, ...focus.ensemble };
+  const ensemble = { ...drawn };
   // As on a real server, a learner's queue must hold what a synchronization sends at once. A wide window takes it all.
   if (ensemble.learnerQueueBytes !== undefined && !mayBeFuzzy) delete ensemble.learnerQueueBytes;
   if (ensemble.learnerQueueBytes !== undefined && network.window < FAST_NETWORK.window) {

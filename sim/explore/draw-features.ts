@@ -1,6 +1,5 @@
 /** Adds optional features to a generated scenario. Each is off in most seeds, and they have their own random stream. */
 import { Prng } from "../../core/base/prng.ts";
-import type { ServerConfig } from "../../core/config.ts";
 import { losesDurableData } from "../faults/waivers.ts";
 import { pick } from "../base/random.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
@@ -18,13 +17,7 @@ export const LARGE_SLICES = { bytes: 65_536, nodes: 1000 };
 
 export function withFeatures(base: Scenario): Scenario {
   const prng = new Prng(base.seed).fork("features");
-  const { faults, network, standalone = false } = base;
-  const config: Partial<ServerConfig> = {
-    ...(prng.chance(1, 6) && { snapshotCompression: pick(prng, ["gz", "snappy", "snappy"] as const) }),
-    ...(prng.chance(1, 8) && { requestThrottleLimit: 1 + prng.below(6), requestThrottleStallTime: 1 + prng.below(20) }),
-    ...(prng.chance(1, 8) && { snapRetainCount: 1 + prng.below(5) }),
-    ...base.config,
-  };
+  const { config, faults, network, standalone = false } = base;
   // On a slow network, small windows and extra round trips would exceed the timeouts of a healthy ensemble.
   const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
   // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
@@ -37,7 +30,6 @@ export function withFeatures(base: Scenario): Scenario {
     !faults.some((one) => one.fault.kind === "twin" || losesDurableData(one, faults));
   const featured: Scenario = {
     ...base,
-    config,
     ...(!prng.chance(1, 3) &&
       config.commitLogCount === undefined && { sizes: { ...slices, txns: 1 + prng.below(pick(prng, [3, 20])) } }),
     ...(prng.chance(1, 8) && mayWeigh && { weights: Array.from({ length: base.voters }, () => 1 + prng.below(3)) }),

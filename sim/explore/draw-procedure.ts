@@ -6,6 +6,7 @@ import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { scenario } from "../scenario/scenario.ts";
 import { drawDisk } from "./draw-scenario.ts";
+import { drawSettings } from "./draw-settings.ts";
 import { ProcedureDraft } from "./procedure-draft.ts";
 import { PROCEDURES } from "./procedures.ts";
 
@@ -21,27 +22,20 @@ export function drawProcedure(seed: number, chosen?: string): Scenario {
   const draft = new ProcedureDraft(prng);
   const { servers, clones } = PROCEDURES[kind]!(draft);
   draft.finish(servers);
-  const { steps } = draft;
+  const { steps, reconfigEnabled } = draft;
+  const voters = Math.max(...steps.flatMap((step) => step.servers.map((name) => Number(/\d+/.exec(name)![0]))));
   const isSlow = prng.chance(1, 4);
   return scenario({
     name: `seed-${seed}`,
     about: `The procedure "${kind}".`,
     seed,
-    voters: Math.max(...steps.flatMap((step) => step.servers.map((name) => Number(/\d+/.exec(name)![0])))),
-    config: {
-      snapCount: prng.chance(1, 2) ? 2 + prng.below(10) : 1000,
-      ...(prng.chance(1, 3) && { digestEnabled: false }),
-      ...(prng.chance(1, 4) && { serializeLastProcessedZxid: false }),
-      ...(prng.chance(1, 5) && { purgeInterval: 50 + prng.below(500) }),
-      ...((draft.reconfigEnabled ?? prng.chance(1, 3)) && { reconfigEnabled: true, skipAcl: true }),
-      ...draft.config,
-    },
-    ensemble: {
-      initLimit: 5,
-      syncLimit: 2,
-      ...(prng.chance(1, 3) && { snapshotSizeFactor: pick(prng, [-1, 100]) }),
-      ...draft.ensemble,
-    },
+    voters,
+    ...drawSettings(prng.fork("settings"), {
+      run: "procedure",
+      voters,
+      config: { ...(reconfigEnabled !== undefined && { reconfigEnabled }), ...draft.config },
+      ensemble: { initLimit: 5, syncLimit: 2, ...draft.ensemble },
+    }),
     oneVolume: prng.chance(1, 2),
     network: { ...FAST_NETWORK, connectTimeout: [100_000, 400_000], ...(isSlow && { latency: [50, 2000] }) },
     disk: drawDisk(prng),

@@ -10,10 +10,11 @@ import type { ClockProfile } from "../world/host/clock.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
+import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import { losesDurableData } from "../faults/waivers.ts";
 import { pick } from "../base/random.ts";
 import type { Stage } from "../faults/fault-kind.ts";
-import { drawFaults } from "../faults/schedule.ts";
+import { drawFaults, drawStorageFaults } from "../faults/schedule.ts";
 import type { NetworkProfile } from "../world/network/network.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
@@ -23,6 +24,9 @@ import { canOwnEphemerals } from "../workload/liveness-steps.ts";
 import { RECIPE_NAMES } from "../workload/recipes.ts";
 import { drawSteps, drawRequestMix } from "./draw-steps.ts";
 import type { Settings } from "./settings.ts";
+import type { Profile } from "./draw-settings.ts";
+import { drawSettings } from "./draw-settings.ts";
+import type { ScheduledFault } from "../faults/table.ts";
 import { withFeatures } from "./draw-features.ts";
 import { partitionAt } from "../faults/records.ts";
 
@@ -34,25 +38,35 @@ export interface DrawOptions extends Settings {
   readonly only?: readonly string[];
 }
 
-/** Short ticks give more events per run; long ones are closer to production. */
-const TICKS: readonly Millis[] = [100, 200, 200, 500, 500, 1000];
+export const ABOUT: Readonly<Record<Profile, string>> = {
+  varied: "",
+  production: "The settings of the production guide.",
+  storage: "Settings of recovery and storage, under storage faults.",
+};
 
 /** Generates a random scenario. The same seed and options give the same one. */
-export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
-  const prng = new Prng(seed).fork("scenario");
-  const voters = options.servers ?? pick(prng, [3, 3, 3, 3, 5]);
+export function drawScenario(seed: number, options: DrawOptions = {}, profile: Profile = "varied"): Scenario {
+  const prng = new Prng(seed).fork(profile === "varied" ? "scenario" : profile);
+  // The other profiles have short ticks, so that a fault can interrupt the repair after another.
+  const isLong = profile === "varied";
+  const voters = options.servers ?? pick(prng, isLong ? [3, 3, 3, 3, 5] : [3, 3, 3, 4, 5]);
   const observers = prng.chance(1, 5) ? 1 : 0;
-  const calmAt = 4000 + prng.below(prng.chance(1, 3) ? 22_000 : 10_000);
+  const calmAt = isLong ? 4000 + prng.below(prng.chance(1, 3) ? 22_000 : 10_000) : 2000 + prng.below(2000);
   const moments = drawMoments(prng, calmAt);
   const moment = (from: Prng): Millis => near(from, moments, calmAt);
-  const config = drawConfig(prng.fork("config"), pick(prng, TICKS), options.config);
+  const { config, ensemble } = drawSettings(prng.fork("settings"), {
+    ...options,
+    config: { ...(!isLong && { tickTime: FAST_ENSEMBLE.tickTime }), ...options.config },
+    run: "random",
+    voters,
+    profile,
+  });
   const { tickTime: tick = 0 } = config;
-  const ensemble = { ...drawEnsembleConfig(prng.fork("ensemble"), config), ...options.ensemble };
   const clients = drawClients(prng.fork("clients"), { ...config, ...ensemble }, moment, voters + observers);
   const shape = { voters, observers, clients };
   const servers = serversOf(shape);
   const stage: Stage = { servers, voters: servers.slice(0, voters), clients: clientsOf(shape), moment };
-  const faults = drawFaults(prng.fork("faults"), stage, options.only).filter(
+  const faults = drawFaultsFor(profile, prng.fork("faults"), stage, options.only).filter(
     (one, _, drawn) =>
       (!("at" in one.when) || one.when.at < calmAt) &&
       // With reconfig, the checkers, which identify voters by host, cannot attribute the vote of a server with a
@@ -61,7 +75,7 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
   );
   // A separate random stream, so that these clients do not change the rest of the scenario.
   const staleReads = prng.fork("onlookers");
-  if (staleReads.chance(1, 6) && servers.length > 1 && (options.only?.includes("partition") ?? true)) {
+  if (isLong && staleReads.chance(1, 6) && servers.length > 1 && (options.only?.includes("partition") ?? true)) {
     const late = pick(staleReads, servers);
     const others = servers.filter((name) => name !== late);
     const at = 1000 + staleReads.below(calmAt - 1000);
@@ -77,7 +91,7 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
   const clocksDiffer = prng.chance(1, 3) || faults.some(({ fault }) => fault.kind === "twin");
   return withFeatures({
     name: `seed-${seed}`,
-    about: "",
+    about: ABOUT[profile],
     seed,
     ...shape,
     config,
@@ -89,6 +103,13 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
     faults,
     calmAt,
   });
+}
+
+/** Half of the runs with the production guide's settings have storage faults too, which those settings are for. */
+export function drawFaultsFor(profile: Profile, prng: Prng, stage: Stage, only?: readonly string[]): ScheduledFault[] {
+  const isOfStorage = profile === "storage" || (profile === "production" && prng.chance(1, 2));
+  const faults = isOfStorage ? drawStorageFaults(prng, stage, only) : [];
+  return faults.length > 0 ? faults : drawFaults(prng, stage, only);
 }
 
 /** The times around which requests and faults cluster. */
@@ -152,50 +173,6 @@ function drawStaleReaders(
     return { sessionTimeout: 20 * tick, pipeline: 2, steps };
   };
   return [plan("setData", pick(prng, others)), plan("getData", late), plan("getData", pick(prng, others))];
-}
-
-export function drawConfig(prng: Prng, drawnTick: Millis, fixed: Partial<ServerConfig> = {}): Partial<ServerConfig> {
-  const { tickTime = drawnTick, reconfigEnabled } = fixed;
-  return {
-    tickTime,
-    minSessionTimeout: 2 * tickTime,
-    maxSessionTimeout: 20 * tickTime,
-    snapCount: prng.chance(1, 3) ? 2 + prng.below(20) : 20 + prng.below(200),
-    preAllocSize: prng.chance(1, 2) ? 0 : 1024 << prng.below(6),
-    purgeInterval: prng.chance(1, 3) ? 200 + prng.below(5000) : 0,
-    ...(prng.chance(1, 4) && { txnLogSizeLimit: 500 + prng.below(3000) }),
-    ...(prng.chance(1, 6) && { flushDelay: 1 + prng.below(4) }),
-    ...(prng.chance(1, 4) && { maxBatchSize: 1 + prng.below(4) }),
-    ...(prng.chance(1, 6) && { globalOutstandingLimit: 1 + prng.below(4) }),
-    ...(prng.chance(1, 4) && { serializeLastProcessedZxid: false }),
-    ...(prng.chance(1, 8) && { digestEnabled: false }),
-    ...(prng.chance(1, 8) && { closeSessionTxnEnabled: false }),
-    ...(prng.chance(1, 6) && { extendedTypesEnabled: true }),
-    ...(prng.chance(1, 2) && { enforceQuota: true }),
-    ...(prng.chance(1, 8) && { readOnlyModeEnabled: true }),
-    // Only a superuser may reconfigure, unless ACLs are skipped.
-    ...((prng.chance(1, 8) || reconfigEnabled === true) && { reconfigEnabled: true, skipAcl: true }),
-    containerCheckInterval: 300 + prng.below(3000),
-    // Containers are deleted one by one, so a client's write can come in between.
-    ...(prng.chance(1, 3) && { containerMaxPerMinute: 60 + prng.below(1000) }),
-    ...fixed,
-  };
-}
-
-export function drawEnsembleConfig(prng: Prng, { reconfigEnabled }: Partial<ServerConfig>): Partial<EnsembleConfig> {
-  return {
-    initLimit: 4 + prng.below(8),
-    syncLimit: 2 + prng.below(4),
-    ...(prng.chance(1, 2) && { finalizeWait: prng.chance(1, 4) ? 200 : 5 + prng.below(40) }),
-    ...(prng.chance(1, 12) && { forceSnapshotSync: true }),
-    ...(prng.chance(1, 8) && { localSessionsEnabled: true, localSessionsUpgradingEnabled: true }),
-    // The zxid counter rolls over, which forces a new epoch (ZOOKEEPER-1277).
-    ...(prng.chance(1, 25) && { initialCounter: 0xffff_ffff - 2 - prng.below(40) }),
-    ...(prng.chance(1, 2) && { snapshotSizeFactor: prng.chance(1, 2) ? -1 : 10 }),
-    ...(prng.chance(1, 4) && { observerLogs: false }),
-    // Allows a reconfiguration to a single voter.
-    ...(reconfigEnabled === true && prng.chance(1, 2) && { standaloneEnabled: false }),
-  };
 }
 
 export function drawNetwork(prng: Prng): NetworkProfile {

@@ -16,7 +16,7 @@ import { LARGE_SLICES } from "./draw-features.ts";
 import { withLibraryClients } from "./draw-library-clients.ts";
 import { withPhases } from "./draw-phases.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
-import { drawConfig, drawEnsembleConfig } from "./draw-scenario.ts";
+import { drawSettings } from "./draw-settings.ts";
 import type { RequestMix } from "./draw-steps.ts";
 import { drawSteps, drawRequestMix, REQUEST_KINDS } from "./draw-steps.ts";
 import type { Operation } from "./operations.ts";
@@ -50,19 +50,12 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
   const { faults = [], weights } = operation;
   if (options.only !== undefined && faults.some(({ fault }) => !options.only!.includes(fault.kind))) return undefined;
 
-  const config = drawConfig(prng.fork("config"), tickTime, {
-    snapCount: 2 + prng.below(prng.chance(1, 2) ? 20 : 200),
-    purgeInterval: prng.chance(1, 4) ? 20 + prng.below(200) : 0,
-    ...operation.config,
-    ...options.config,
+  const { config, ensemble } = drawSettings(prng.fork("settings"), {
+    run: "small",
+    voters,
+    config: { tickTime, ...operation.config, ...options.config },
+    ensemble: { syncLimit: SYNC_LIMIT, ...operation.ensemble, ...options.ensemble },
   });
-  const ensemble = {
-    ...drawEnsembleConfig(prng.fork("ensemble"), config),
-    syncLimit: SYNC_LIMIT,
-    finalizeWait: 5 + prng.below(20),
-    ...operation.ensemble,
-    ...options.ensemble,
-  };
   // Random reconfigurations would change the members that the operation's own is about.
   const reconfigures = config.reconfigEnabled === true && !operation.steps?.some(({ op }) => op === "reconfig");
   const mix = drawRequestMix(prng, config.extendedTypesEnabled === true, reconfigures);

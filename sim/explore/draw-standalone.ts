@@ -1,18 +1,20 @@
 /** Generates a standalone server's scenario: constant writes, and crashes at any event, those of a recovery included. */
 import { Prng } from "../../core/base/prng.ts";
-import type { ServerConfig } from "../../core/config.ts";
 import type { Survival } from "../world/disk/file-image.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { scenario } from "../scenario/scenario.ts";
+import { clientsOf, scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { withDeadSession } from "./draw-dead-session.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
-import { drawClock, drawDisk, drawNetwork } from "./draw-scenario.ts";
+import { ABOUT, drawClock, drawDisk, drawFaultsFor, drawNetwork } from "./draw-scenario.ts";
+import type { Profile } from "./draw-settings.ts";
+import { drawSettings } from "./draw-settings.ts";
 import type { RequestMix } from "./draw-steps.ts";
 import { drawSteps, drawRequestMix } from "./draw-steps.ts";
 import { withFeatures } from "./draw-features.ts";
-import { faultAt, reset } from "../faults/records.ts";
+import type { Stage } from "../faults/fault-kind.ts";
+import { FAULT_KINDS } from "../faults/table.ts";
 import { faultNames } from "../search/server-faults.ts";
 import { pick } from "../base/random.ts";
 
@@ -34,34 +36,30 @@ const RESTART_TIME = 200;
 const GAPS = [12, 90, 400, 900];
 const SURVIVALS: readonly Survival[] = ["nothing", "everything", "prefix", "suffix", "sectors", "mixed", "mixed"];
 
-/** The kinds of fault in a standalone scenario. The last two belong to its dead session. */
-const DRAWN_KINDS: readonly string[] = [
-  "crash",
-  "removeFiles",
-  "diskFull",
-  "diskError",
-  "pause",
-  "stepWall",
-  "cut",
-  "block",
-  "slowReader",
-];
+/** A standalone server has no other server whose id it could take. */
+const STANDALONE_KINDS: readonly string[] = FAULT_KINDS.flatMap((one) =>
+  one.draw && one.kind !== "twin" ? one.kind : [],
+);
 
 /** Whether a standalone server can get a fault of one of these kinds, from its scenario or from the planner. */
 export function hasStandaloneFault(only: readonly string[], planner: boolean): boolean {
-  if (only.some((kind) => DRAWN_KINDS.includes(kind))) return true;
+  if (only.some((kind) => STANDALONE_KINDS.includes(kind))) return true;
   const { atDisk, elsewhere } = faultNames(1, only);
   return planner && atDisk.length + elsewhere.length > 0;
 }
 
-export function drawStandalone(seed: number, options: Pick<DrawOptions, "only" | "config">): Scenario {
-  const prng = new Prng(seed).fork("plan");
-  const config = { ...drawConfig(prng.fork("config")), ...options.config };
-  const faults = drawFaults(prng.fork("faults")).filter(({ fault }) => options.only?.includes(fault.kind) ?? true);
+export function drawStandalone(
+  seed: number,
+  options: Pick<DrawOptions, "only" | "config">,
+  profile: Profile = "varied",
+): Scenario {
+  const prng = new Prng(seed).fork(profile === "varied" ? "plan" : profile);
+  const { config } = drawSettings(prng.fork("settings"), { ...options, run: "standalone", voters: 1, profile });
+  const crashes = drawCrashes(prng.fork("faults"));
   const drawn = drawRequestMix(prng, config.extendedTypesEnabled === true, false);
   const mix = { ...drawn, acts: [...drawn.acts, ...WRITES, ...WRITES], dataMax: 4000 };
-  // Enough requests to keep the server busy until the last fault's event.
-  const requests = 20 + Math.max(0, ...faults.map(({ when }) => ("nth" in when ? when.nth : 0))) / 3;
+  // Enough requests to keep the server busy until the last crash's event.
+  const requests = 20 + Math.max(0, ...crashes.map(({ when }) => ("nth" in when ? when.nth : 0))) / 3;
   const busyFor = Math.ceil(requests * (1 + prng.below(3)));
   const count = 1 + prng.below(3);
   const clients = Array.from({ length: count }, (_, i) => {
@@ -72,8 +70,20 @@ export function drawStandalone(seed: number, options: Pick<DrawOptions, "only" |
       steps: [...(i === 0 && prng.chance(1, 40) ? largeTree() : []), ...drawSteps(prng, mix, times, [SERVER])],
     };
   });
+  const stage: Stage = {
+    servers: [SERVER],
+    voters: [SERVER],
+    clients: clientsOf({ clients }),
+    moment: (from) => from.below(busyFor),
+  };
+  const hasOthers = profile !== "varied" || options.only !== undefined || prng.chance(1, 2);
+  const faults = [
+    ...((options.only?.includes("crash") ?? true) ? crashes : []),
+    ...(hasOthers ? drawOthers(prng.fork("other faults"), stage, profile, options.only) : []),
+  ];
   const base = scenario({
     name: `standalone-seed-${seed}`,
+    about: ABOUT[profile],
     seed,
     standalone: true,
     voters: 1,
@@ -98,31 +108,8 @@ function largeTree(): Step[] {
   }));
 }
 
-function drawConfig(prng: Prng): Partial<ServerConfig> {
-  return {
-    tickTime: 20,
-    minSessionTimeout: 40,
-    maxSessionTimeout: 400,
-    snapCount: 2 + prng.below(prng.chance(1, 3) ? 200 : 25),
-    ...(prng.chance(1, 4) && { snapSizeLimit: 4096 }),
-    preAllocSize: prng.chance(1, 2) ? 0 : 1024 << prng.below(7),
-    txnLogSizeLimit: prng.chance(1, 4) ? 500 + prng.below(3000) : 0,
-    flushDelay: prng.chance(1, 4) ? 1 + prng.below(4) : 0,
-    maxBatchSize: prng.chance(1, 4) ? 1 + prng.below(4) : 1000,
-    globalOutstandingLimit: prng.chance(1, 6) ? 1 + prng.below(4) : 1000,
-    snapshotCompression: prng.chance(1, 4) ? pick(prng, ["none", "gz", "snappy"] as const) : "none",
-    serializeLastProcessedZxid: !prng.chance(1, 4),
-    purgeInterval: prng.chance(1, 2) ? 5 + prng.below(60) : 0,
-    snapRetainCount: 3,
-    digestEnabled: !prng.chance(1, 5),
-    closeSessionTxnEnabled: !prng.chance(1, 5),
-    extendedTypesEnabled: prng.chance(1, 2),
-    containerCheckInterval: 10 + prng.below(60),
-  };
-}
-
-/** Crashes so close together that some interrupt a recovery, and a few other faults. */
-function drawFaults(prng: Prng): ScheduledFault[] {
+/** Crashes so close together that some interrupt a recovery. */
+function drawCrashes(prng: Prng): ScheduledFault[] {
   const faults: ScheduledFault[] = [];
   const crashes = 1 + prng.below(6);
   let nth = 0;
@@ -135,14 +122,23 @@ function drawFaults(prng: Prng): ScheduledFault[] {
     const crash = { kind: "crash", host: SERVER, seed: prng.next(), down: 1 + prng.below(20), ...power } as const;
     faults.push({ when: { host: SERVER, nth }, fault: crash });
   }
-  const others: readonly (() => Fault)[] = [
-    () => ({ kind: "pause", host: SERVER, lasts: 1 + prng.below(100) }),
-    () => ({ kind: "stepWall", host: SERVER, by: prng.below(20_000) - 10_000 }),
-    () => reset("client1", SERVER),
-    () => ({ kind: "cut", from: SERVER, to: "client1", how: "half" }),
-    () => ({ kind: "diskError", host: SERVER, verb: "append", name: "/log.", error: "io", times: 1 }),
-    () => ({ kind: "diskFull", host: SERVER, room: prng.below(4000), lasts: 1 + prng.below(300) }),
-  ];
-  while (prng.chance(1, 4)) faults.push(faultAt({ host: SERVER, nth: 1 + prng.below(nth) }, pick(prng, others)()));
   return faults;
+}
+
+/** Faults of the common table. Their links lead to clients, and they wait for no step of Zab. */
+function drawOthers(prng: Prng, stage: Stage, profile: Profile, only: readonly string[] | undefined): ScheduledFault[] {
+  const isPossible = ({ kind }: Fault): boolean => STANDALONE_KINDS.includes(kind);
+  const faults = drawFaultsFor(profile, prng, stage, only).filter(({ fault }) => isPossible(fault));
+  return faults.slice(0, 1 + prng.below(4)).map(({ when, fault }) => ({
+    when: "disk" in when && !when.name?.includes("Epoch") ? when : { at: stage.moment(prng) },
+    fault: withClient(fault, pick(prng, stage.clients), prng),
+  }));
+}
+
+/** With one server, a fault between servers would have no effect. */
+function withClient(fault: Fault, client: string, prng: Prng): Fault {
+  const [from, to] = prng.chance(1, 2) ? [client, SERVER] : [SERVER, client];
+  if (fault.kind === "partition") return { ...fault, groups: [[from], [to]] };
+  if (fault.kind === "refuse") return { ...fault, port: "client" };
+  return "from" in fault && fault.from === fault.to ? { ...fault, from, to } : fault;
 }

@@ -18,6 +18,7 @@ import { drawDense, drawStandaloneDense } from "./draw-dense.ts";
 import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
+import type { Profile } from "./draw-settings.ts";
 import { drawSmall } from "./draw-small.ts";
 import { drawStandalone } from "./draw-standalone.ts";
 import { PROCEDURE_FROM } from "./procedure-draft.ts";
@@ -62,6 +63,9 @@ const PROCEDURE_EVERY = 7;
 const STANDALONE_DENSE_EVERY = 3;
 /** One seed in this many ends with a run in which files are removed. Where a seed is one run, that run has them. */
 const REMOVALS_ONE_IN = 8;
+/** Seeds with these remainders, modulo a prime, end with a run of that profile. Where a seed is one run, it is that one. */
+const PROFILES: Readonly<Partial<Record<number, Profile>>> = { 0: "storage", 6: "production", 8: "storage" };
+const PROFILES_EVERY = 11;
 const BUSY_EVERY = 19;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
@@ -85,6 +89,8 @@ function generate(seed: number, choices: Choices): Partial<SearchOptions> & { sc
   const probe = name && drawConformance(seed, name, options, choices.standalone === true);
   if (probe !== undefined) return { scenario: probe };
   if (!planner && hasRemovals(seed, choices)) return { scenario: drawWithRemovals(seed, choices) };
+  const profiled = planner ? undefined : drawProfiled(seed, choices);
+  if (profiled !== undefined) return { scenario: profiled };
   const events = planner ? EVENTS_PER_SEED : 0;
   const isDefault = hasDefaults(choices);
   if (choices.standalone ?? (isDefault && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1))
@@ -111,6 +117,18 @@ function drawWithRemovals(seed: number, choices: Choices): Scenario {
   const drawEnsemble = (): Scenario =>
     prng.chance(1, 2) ? drawDense(seed, 0, options).scenario : drawScenario(seed, options);
   return withRemovals(standalone ? drawStandalone(seed, options) : drawEnsemble(), prng, choices.only);
+}
+
+/** Undefined for the seeds outside of {@link PROFILES}. */
+export function drawProfiled(seed: number, choices: Choices): Scenario | undefined {
+  const profile = PROFILES[Math.abs(seed) % PROFILES_EVERY];
+  if (profile === undefined) return undefined;
+  const prng = new Prng(seed).fork("profile");
+  const { servers, standalone = hasDefaults(choices) && prng.chance(1, 6), ...rest } = choices;
+  const options = { ...rest, ...drawServers(prng, servers) };
+  const drawn = standalone ? drawStandalone(seed, options, profile) : drawScenario(seed, options, profile);
+  const mayRemove = choices.only?.includes("removeFiles") ?? true;
+  return mayRemove && prng.chance(1, 5) ? withRemovals(drawn, prng, choices.only) : drawn;
 }
 
 function hasDefaults({ servers, only, config, ensemble }: Choices): boolean {
@@ -177,6 +195,8 @@ export function exploreSeed(
     }
     if (choices.planner !== false && hasRemovals(seed, choices) && !search.hasFailed)
       search.runAlone({ ...drawWithRemovals(seed, choices), failFast: true });
+    const profiled = choices.planner === false || search.hasFailed ? undefined : drawProfiled(seed, choices);
+    if (profiled !== undefined) search.runAlone({ ...profiled, failFast: true });
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =

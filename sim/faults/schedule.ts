@@ -10,11 +10,23 @@ import { drawPoint } from "./draw-point.ts";
 import type { Pattern, Source } from "./patterns.ts";
 import { PATTERNS } from "./patterns.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
-import { FAULT_KINDS } from "./table.ts";
+import { FAULT_KINDS, kindOf } from "./table.ts";
 import type { When } from "./when.ts";
 
 /** One schedule in this many may lose committed writes. */
 const UNSAFE_ONE_IN = 40;
+
+/** The faults of a disk that a server can notice. A skipped sync or an old disk would suspend most invariants. */
+const STORAGE_KINDS: readonly Fault["kind"][] = [
+  "loseFiles",
+  "loseFiles",
+  "loseDisk",
+  "rot",
+  "diskFull",
+  "diskError",
+  "crash",
+  "stop",
+];
 
 export function drawFaults(
   prng: Prng,
@@ -38,6 +50,16 @@ export function drawFaults(
   const count = 1 + prng.below(12);
   while (faults.length < count) faults.push(...pick(prng, enabled)(prng, stage));
   return only !== undefined || prng.chance(1, UNSAFE_ONE_IN) ? faults : withoutDurabilityLoss(faults, stage.voters);
+}
+
+/** Damage to the files of any number of servers, and the restarts that expose it. */
+export function drawStorageFaults(prng: Prng, stage: Stage, only?: readonly string[]): ScheduledFault[] {
+  const allowed = STORAGE_KINDS.filter((kind) => only?.includes(kind) ?? true);
+  if (allowed.length === 0) return [];
+  const enabled = [pick(prng, allowed), ...allowed.filter(() => prng.chance(1, 2))];
+  return Array.from({ length: 2 + prng.below(7) }).flatMap(() =>
+    kindOf({ kind: pick(prng, enabled) }).draw!(prng, stage).map((one) => place(prng, stage, one)),
+  );
 }
 
 /** Drops each fault that, together with the earlier ones, could lose committed writes. */

@@ -4,48 +4,11 @@ import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/confi
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { FAST_ELECTION, FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Schema } from "../base/schema.ts";
-import { ZXID_COUNTER_MAX } from "../../core/base/zxid.ts";
+import type { Bounds, Table } from "./setting-table.ts";
+import { ENSEMBLE_TABLE, SERVER_TABLE } from "./setting-table.ts";
 import { atMost, chosenFrom, exactly, flag, oneOf, text, whole } from "../base/schema.ts";
 
-/** Settings that a scenario cannot set: the run sets them itself, or the checkers do not support them. */
-const FIXED: ReadonlySet<string> = new Set<keyof ServerConfig | keyof EnsembleConfig>([
-  "serverId",
-  "members",
-  "peerType",
-  "slowRequestThreshold",
-  "dbAutocreate",
-  "emulate353TTLNodes",
-]);
-
-/** Lower bounds, below which a server does not start or makes no progress. */
-const LEAST: ReadonlyMap<string, number> = new Map<keyof ServerConfig | keyof EnsembleConfig, number>([
-  ["tickTime", 1],
-  ["sessionlessCnxnTimeout", 1],
-  ["juteMaxBuffer", 1],
-  ["globalOutstandingLimit", 1],
-  ["requestThrottleStallTime", 1],
-  ["largeRequestMaxBytes", 1],
-  ["snapCount", 2],
-  ["maxBatchSize", 1],
-  ["commitLogCount", 1],
-  ["containerMaxPerMinute", 1],
-  ["initLimit", 1],
-  ["syncLimit", 1],
-  ["electionConnectTimeout", 1],
-  ["minNotificationInterval", 1],
-  ["maxNotificationInterval", 1],
-  ["maxConcurrentSnapSyncs", 1],
-  ["maxConcurrentDiffSyncs", 1],
-]);
-/** Upper bounds, above which time limits exceed the length of a run, or a counter overflows. */
-const MOST: ReadonlyMap<string, number> = new Map<keyof ServerConfig | keyof EnsembleConfig, number>([
-  ["tickTime", 60_000],
-  ["flushDelay", 100],
-  ["snapCount", 2 ** 31 - 1],
-  ["initLimit", 1000],
-  ["syncLimit", 1000],
-  ["initialCounter", ZXID_COUNTER_MAX],
-]);
+const ROWS: Readonly<Record<string, Bounds | undefined>> = { ...SERVER_TABLE, ...ENSEMBLE_TABLE };
 const COMPRESSIONS: readonly unknown[] = ["none", "gz", "snappy"] satisfies ServerConfig["snapshotCompression"][];
 
 /** The problem with a setting's value, if any. `usual` is its default, which gives its type. */
@@ -53,9 +16,9 @@ function problemOf(name: string, value: unknown, usual: unknown): string | undef
   if (typeof value !== typeof usual) return `expected ${name} to be a ${typeof usual}`;
   if (typeof value === "number") {
     if (Number.isInteger(usual) && !Number.isSafeInteger(value)) return `expected ${name} to be a whole number`;
-    const least = LEAST.get(name) ?? -Infinity;
+    const least = ROWS[name]?.least ?? -Infinity;
     if (value < least) return `expected ${name} to be ${least} or more`;
-    const most = MOST.get(name) ?? Number.MAX_SAFE_INTEGER;
+    const most = ROWS[name]?.most ?? Number.MAX_SAFE_INTEGER;
     if (value > most) return `expected ${name} to be ${most} or less`;
   }
   if (name !== "snapshotCompression" || COMPRESSIONS.includes(value)) return undefined;
@@ -66,12 +29,12 @@ function problemOf(name: string, value: unknown, usual: unknown): string | undef
 function settingForm(name: string, usual: unknown): Schema<unknown> {
   if (name === "snapshotCompression") return oneOf(COMPRESSIONS as readonly string[]);
   if (typeof usual !== "number") return typeof usual === "string" ? text : flag;
-  const number = atMost(Number.isInteger(usual) ? whole : v.number(), MOST.get(name) ?? Number.MAX_SAFE_INTEGER);
-  const least = LEAST.get(name);
+  const number = atMost(Number.isInteger(usual) ? whole : v.number(), ROWS[name]?.most ?? Number.MAX_SAFE_INTEGER);
+  const least = ROWS[name]?.least;
   return least === undefined ? number : v.pipe(number, v.minValue(least));
 }
 
-/** The settings that a scenario may set: those whose default is a number, a boolean or a string. */
+/** The settings that a scenario may set: the rows of setting-table.ts. */
 export interface SettingsKind<T> {
   readonly names: readonly string[];
   /** The other settings of `T`, which a program can pass. */
@@ -82,13 +45,13 @@ export interface SettingsKind<T> {
 type OptionalKey<T> = { [Key in keyof T]-?: object extends Pick<T, Key> ? Key : never }[keyof T];
 
 function settings<T extends object>(
+  table: Table<T>,
   defaults: T,
   more: Partial<T>,
   optional: Record<OptionalKey<T>, true>,
 ): SettingsKind<T> {
   const known = { ...defaults, ...more } as Readonly<Record<string, unknown>>;
-  const isPlain = (key: string): boolean => ["number", "boolean", "string"].includes(typeof known[key]);
-  const names = Object.keys(known).filter((key) => isPlain(key) && !FIXED.has(key));
+  const names = Object.keys(table);
   const problemIn = (input: object): string | undefined =>
     Object.entries(input)
       .map(([key, value]) => problemOf(key, value, known[key]))
@@ -110,17 +73,23 @@ function settings<T extends object>(
   return { names, namesOnlyInCode, schema: chosenFrom([exactly(fields)], () => schema) };
 }
 
-export const SERVER_SETTINGS: SettingsKind<ServerConfig> = settings(DEFAULT_SERVER_CONFIG, FAST_ENSEMBLE, {
-  maxWatchBytesPerConnection: true,
-  multiReadMaxOps: true,
-  multiReadMaxResponseBytes: true,
-  forceSync: true,
-  keptSizeLimit: true,
-  audit: true,
-  sizes: true,
-  limits: true,
-});
+export const SERVER_SETTINGS: SettingsKind<ServerConfig> = settings(
+  SERVER_TABLE,
+  DEFAULT_SERVER_CONFIG,
+  FAST_ENSEMBLE,
+  {
+    maxWatchBytesPerConnection: true,
+    multiReadMaxOps: true,
+    multiReadMaxResponseBytes: true,
+    forceSync: true,
+    keptSizeLimit: true,
+    audit: true,
+    sizes: true,
+    limits: true,
+  },
+);
 export const ENSEMBLE_SETTINGS: SettingsKind<EnsembleConfig> = settings(
+  ENSEMBLE_TABLE,
   DEFAULT_ENSEMBLE_CONFIG,
   {
     ...FAST_ELECTION,

@@ -1,0 +1,75 @@
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { Prng } from "../../../core/base/prng.ts";
+import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { inspectConfig } from "../../../net/config/file.ts";
+import { Findings } from "../../../net/config/findings.ts";
+import { startConfig } from "../../../net/data/read-only-host.ts";
+import { drawSettings } from "../../../sim/explore/draw-settings.ts";
+import { drawProfiled } from "../../../sim/explore/explore-seed.ts";
+import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
+import { readScenario, scenario } from "../../../sim/index.ts";
+import { ENSEMBLE_TABLE, NOT_SETTABLE, SERVER_TABLE } from "../../../sim/scenario/setting-table.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../../sim/scenario/settings.ts";
+import { Site } from "../../net/site.ts";
+
+const ROWS = { ...SERVER_TABLE, ...ENSEMBLE_TABLE };
+const DEFAULTS = { ...DEFAULT_SERVER_CONFIG, ...DEFAULT_ENSEMBLE_CONFIG };
+const RUNS = ["random", "small", "dense", "standalone", "procedure"] as const;
+const flat = ({ config, ensemble }) => ({ ...config, ...ensemble });
+
+test("every setting of a server has a row of the table, or a reason why no scenario can set it", () => {
+  const others = [...SERVER_SETTINGS.namesOnlyInCode, ...ENSEMBLE_SETTINGS.namesOnlyInCode];
+  expect(NOT_SETTABLE.flatMap(({ names }) => names).toSorted()).toEqual(others.toSorted());
+});
+
+test("each setting is drawn with a value that --set takes and that is not its default, unless its row says why not", () => {
+  const varied = new Set();
+  for (let seed = 0; seed < 500; seed++) {
+    const drawn = drawSettings(new Prng(seed), { run: RUNS[seed % RUNS.length]!, voters: 3 });
+    expect(flat(readSettings(writeSettings(drawn)))).toEqual(flat(drawn));
+    for (const [name, value] of Object.entries(flat(drawn))) if (value !== DEFAULTS[name]) varied.add(name);
+  }
+  expect(Object.keys(ROWS).filter((name) => varied.has(name) === Boolean(ROWS[name].notDrawn))).toEqual([]);
+});
+
+test.each(["varied", "production", "storage"] as const)("fixed settings prevail in the profile %s", (profile) => {
+  const fixed = readSettings("tickTime=700,snapCount=7,recoverFromBestCopy=false");
+  const drawn = drawSettings(new Prng(1), { ...fixed, run: "random", voters: 3, profile });
+  expect(flat(drawn)).toMatchObject({ ...flat(fixed), maxSessionTimeout: 14_000 });
+});
+
+test("the profile production has the settings of the production guide, apart from times and sizes", () => {
+  const [, text] = /```properties\n([^`]*)```/.exec(readFileSync("docs/production.md", "utf8"))!;
+  const site = new Site();
+  site.write("data/myid", "1");
+  const origin = { name: "zoo.cfg", file: site.file, env: {} };
+  const config = inspectConfig(text!.replaceAll("/var/lib/zookeeper", "."), origin, new Findings());
+  const server = startConfig(config);
+  const guide = { ...server, ...server.ensemble };
+  const drawn = {
+    ...DEFAULTS,
+    leaderServes: guide.leaderServes,
+    ...flat(drawSettings(new Prng(1), { run: "random", voters: 3, profile: "production" })),
+  };
+  const scaled = Object.keys(ROWS).filter((name) => drawn[name] !== guide[name]);
+  expect(scaled.join(" ")).toBe(
+    "tickTime minSessionTimeout maxSessionTimeout snapCount snapSizeLimit preAllocSize purgeInterval containerCheckInterval",
+  );
+  for (const name of scaled) expect([name, 0 < drawn[name] && drawn[name] < guide[name]]).toEqual([name, true]);
+});
+
+test("of eleven seeds, one has the production guide's settings, and two vary those of storage", () => {
+  const abouts = Array.from({ length: 11 }, (_, i) => drawProfiled(100 + i, {})?.about ?? "");
+  expect(["production", "storage"].map((word) => abouts.filter((one) => one.includes(word)).length)).toEqual([1, 2]);
+});
+
+test.each([
+  { disk: { sync: [1000, 2000] } },
+  { network: { latency: [1000, 2000], window: undefined } },
+  { clocks: [{ drift: 100 }, {}] },
+  { clients: [{ pipeline: undefined }], disk: undefined },
+  { voters: undefined, config: undefined },
+])("scenario() fills in the defaults of %j as a file does", (given) => {
+  expect(scenario(given)).toEqual(readScenario(JSON.stringify(given)));
+});
