@@ -82,7 +82,12 @@ export function drawDeadSession(seed: number, nth: number, options: DrawOptions)
       ...(cause.readOnly && { readOnlyModeEnabled: true }),
       ...options.config,
     },
-    ensemble: { ...(cause.syncLimit && { syncLimit: drawFrom(prng, cause.syncLimit) }), ...options.ensemble },
+    // The clients' first steps need a leader.
+    ensemble: {
+      finalizeWait: 20,
+      ...(cause.syncLimit && { syncLimit: drawFrom(prng, cause.syncLimit) }),
+      ...options.ensemble,
+    },
   });
   const base = scenario({
     name: `seed-${seed}`,

@@ -154,7 +154,7 @@ export class EnsembleRun {
     this.premises.set(STEP_PREMISE, this.checkers.steps.premises);
     this.premises.set(RECOVERY_PREMISE, this.checkers.recoveries.premises);
     this.premises.set("whole state", this.checkers.states.premises);
-    this.premises.set("R5", this.checkers.losses.premises);
+    if (this.checkers.losses.premises > 0) this.premises.set("R5", this.checkers.losses.premises);
     this.premises.set("F8", this.checkers.removedFiles.premises);
     this.premises.set("S1", this.checkers.deadSessions.premises);
     this.premises.set("V1", this.#derived.auditAll());

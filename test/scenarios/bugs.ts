@@ -33,8 +33,8 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "unattended-recovery-beside-an-observer": patch(
     "H4",
     "core/election/additions/empty-start.js",
-    "ensemble.recoverFromBestCopy === true",
-    "false",
+    "!awaitsMembers && (proposal.zxid !== 0 || proposal.peerEpoch !== 0)",
+    "true",
   ),
   "one-epoch-for-two-quorums": patch(
     "Z1",

@@ -64,7 +64,7 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
       },
     ],
     "the undamaged copy is given up": [
-      losing(shortened, rolling),
+      losing([crashAt(420, "server1", { down: 300 }), ...shortened, lose("server3", "newestLog")], rolling),
       {
         violates: "R5",
         edits: [

@@ -2,9 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { inspectConfig } from "../../../net/config/file.ts";
-import { Findings } from "../../../net/config/findings.ts";
-import { startConfig } from "../../../net/data/read-only-host.ts";
+import { parseConfig } from "../../../net/config/file.ts";
 import { drawSettings } from "../../../sim/explore/draw-settings.ts";
 import { drawProfiled } from "../../../sim/explore/explore-seed.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
@@ -43,9 +41,11 @@ test("the profile production has the settings of the production guide, apart fro
   const [, text] = /```properties\n([^`]*)```/.exec(readFileSync("docs/production.md", "utf8"))!;
   const site = new Site();
   site.write("data/myid", "1");
-  const origin = { name: "zoo.cfg", file: site.file, env: {} };
-  const config = inspectConfig(text!.replaceAll("/var/lib/zookeeper", "."), origin, new Findings());
-  const server = startConfig(config);
+  const { server } = parseConfig(
+    text!.replaceAll("/var/lib/zookeeper", site.root.replaceAll("\\", "/")),
+    "zoo.cfg",
+    site.file,
+  );
   const guide = { ...server, ...server.ensemble };
   const drawn = {
     ...DEFAULTS,

@@ -31,6 +31,13 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "standalone-starts-without-a-middle-log": {
     bug: patch("D6", COMPLETENESS, "isGapMarked(marksIn(data), last, zxid)", "false"),
   },
+  "lost-log-held-only-a-session": {
+    bug: patch("D6", COMPLETENESS, "isOfStandalone && config.forceSync !== false", "false"),
+  },
+  // The mark of a restore shows that the directory had a history.
+  "restored-snapshot-is-the-only-file": {
+    bug: patch("D4", "core/storage/history-marks.js", "mark === undefined", "true"),
+  },
   "removed-directory-stalls-writes-until-next-check": {
     bug: patch("L8", "core/server/file-check.js", "«!this.isSuspended» && this.#server.log()", "false"),
   },
@@ -244,12 +251,6 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
       "round < server.round || round < (steps.lastRounds.get(server.name) ?? 0)",
       "false",
     ),
-  },
-  "lost-log-held-only-a-session": {
-    bug: patch("D6", "sim/checkers/standalone-log.js", "afterLoss !== undefined && !isRestored", "false"),
-  },
-  "restored-snapshot-is-the-only-file": {
-    bug: patch("D4", "sim/checkers/recovery-check/trial.js", "mayEmpty ? 2 : 1", "1"),
   },
   "persistent-watch-is-set-again-first": {
     bug: patch("K2", "sim/checkers/library/listeners.js", "({ type }) => «isResuming»", "false"),
