@@ -66,8 +66,13 @@ function hasLostTxns(config: ServerConfig, { data }: Layout, spans: Spans, { las
   const isOfStandalone =
     epochOf(zxid) === 0 ||
     counterOf(spanOf(spans, zxid)?.from ?? ZXID_ZERO) > 0 ||
-    (config.ensemble === undefined && !hasEpochFiles(data));
+    (config.ensemble === undefined && !wasMemberLast(data));
   return isOfStandalone && config.forceSync !== false && isGapMarked(marksIn(data), last, zxid);
+}
+
+/** A standalone server in a member's directory leaves only a line break in the list of joined voters. */
+function wasMemberLast(data: Layout["data"]): boolean {
+  return hasEpochFiles(data) && !data.some(({ name, size }) => name === "joinedMembers" && size === 1);
 }
 
 /** Records how far a complete and durable history goes, for the next {@link checkComplete}. */

@@ -74,9 +74,15 @@ export function checkMarks(
   const had = mark.isOfLog
     ? `had written ${displayName(logFileName(mark.zxid), description)}`
     : `had reached ${formatZxid(mark.zxid)}`;
+  const [logDirectory, snapshotDirectory] = [LOG_DIRECTORY, SNAPSHOT_DIRECTORY].map((one) =>
+    displayName(one, description),
+  );
+  const advice =
+    snapshotsIn(data).length === 0
+      ? `Check that its snapshots are in ${snapshotDirectory}, and its logs in ${logDirectory}`
+      : `Check that its logs are in ${logDirectory}, and were not copied before its dataDir`;
   throw new DamageError(
-    `transactions are missing: the history ends with ${formatZxid(last)}, but this server ${had}. ` +
-      `Check that its logs are in ${displayName(LOG_DIRECTORY, description)}, and were not copied before its dataDir`,
+    `transactions are missing: the history ends with ${formatZxid(last)}, but this server ${had}. ${advice}`,
     { kind: "files", files: unmet.map(({ file }) => file) },
     last,
   );

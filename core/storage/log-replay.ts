@@ -329,7 +329,7 @@ export class LogReplay {
     const message = `transactions are missing: in ${this.#name()}, at offset ${offset}, ${formatZxid(zxid)} comes after ${formatZxid(last)}`;
     const isBetweenLogs = this.#reader!.entryCount === 1 && this.#index > 0 && this.#input.mustReach.length === 0;
     return new (isBetweenLogs ? GapBetweenLogs : DamageError)(
-      message,
+      isBetweenLogs ? `${message}. If the log in between still exists, put it back first` : message,
       { kind: "cut", file: this.#log.file, offset },
       last,
     );

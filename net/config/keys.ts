@@ -128,7 +128,12 @@ const STORAGE: readonly KeyRow[] = [
   row("snapshot.compression.method", oneOf("none", "gz", "snappy"), "none", "snapshot compression", (d, v) => {
     d.server.snapshotCompression = v;
   }),
-  server("snapshot.trust.empty", "snapshotTrustEmpty", flag, "start with a log but without any snapshot"),
+  server(
+    "snapshot.trust.empty",
+    "snapshotTrustEmpty",
+    flag,
+    "start with a log but without any snapshot; remove it afterwards, because it can hide lost snapshots",
+  ),
   server("db.autocreate", "dbAutocreate", flag, "an empty directory is an empty database"),
   server(
     "serializeLastProcessedZxid.enabled",

@@ -121,8 +121,14 @@ export function unattendedCopy(s: Situation): Copy | undefined {
   return best?.zxid !== 0 || mayBeEmpty ? best : undefined;
 }
 
-/** A new voter abstains until it has heard the others, and has lost nothing. Its report does not say why it abstains. */
-function mayElectWithNewVoters({ view, voters, present, member }: Situation): boolean {
+/**
+ * A new voter abstains until it has heard the others, and has lost nothing. Its report does not say why it abstains, so
+ * an ensemble with data waits for it only as long as for an observer.
+ */
+function mayElectWithNewVoters({ view, voters, present, member, isSettled }: Situation): boolean {
+  if (isSettled && voters.some(holdsData)) return false;
+  // Under these conditions an empty voter abstains until it is repaired.
+  if (!member.dbAutocreate || present.some(({ n }) => n.report === undefined && n.peerEpoch > 0)) return false;
   const { joined } = member.data;
   const isNew = (copy: Copy): boolean => {
     const report = present.find(({ id }) => id === copy.id)?.n.report;

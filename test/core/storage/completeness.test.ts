@@ -95,6 +95,18 @@ test("after one start, a standalone server also notices the loss of an earlier r
   expect(recover(disk)).toEqual(MISSING);
 });
 
+test.each([
+  ["\n", MISSING],
+  ["1 2 3\n", { lastZxid: packZxid(2, 3) }],
+])(
+  "in a member's directory, marks show a gap only if a standalone server has emptied the joined voters: %j",
+  (joinedMembers, outcome) => {
+    const disk = diskOf({ currentEpoch: "2", joinedMembers, "reached.200000001": "", "newestLog.200000003": "" });
+    STEPS["Apache, which skips a zxid"](disk, STEPS.snapshot(disk, packZxid(2, 1)));
+    expect(recover(disk)).toMatchObject(outcome);
+  },
+);
+
 const FIRST = packZxid(3, 1);
 test.each([
   ["ZooKeeper 3.4's directory without a txn", {}, { lastZxid: 0 }],

@@ -47,8 +47,15 @@ test.each([
     "a voter with a history, with recoverFromBestCopy",
     "1 2 3",
     { recoverFromBestCopy: true },
-    [{ ...NEW, joined: [2] }],
+    [{ ...NEW, currentEpoch: 1, joined: [2] }],
     0,
+  ],
+  [
+    "an empty voter with a list, with recoverFromBestCopy",
+    "1 2 3",
+    { recoverFromBestCopy: true },
+    [{ ...NEW, joined: [3] }],
+    -1,
   ],
 ])("an empty member votes only while no data can have been lost: beside %s", (_, ids, settings, others, zxid) => {
   expect(emptied(ids, settings).meet(...others).says).toMatchObject({ zxid, lacksHistory: zxid < 0 });

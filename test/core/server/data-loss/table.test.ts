@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { packZxid as z } from "../../../../core/base/zxid.ts";
 import { refusesLeaderOf } from "../../../../core/server/data-loss/own-report.ts";
 import { screen } from "../../../../core/server/data-loss/screening.ts";
+import { Situation } from "../../../../core/server/data-loss/situation.ts";
 import { decide, stateAfter } from "../../../../core/server/data-loss/table.ts";
 import { AHEAD, damaged, EMPTIED, intact, LAST, leading, NEW, NO_DATA, OURS } from "../member-bench.ts";
 import {
@@ -326,4 +327,18 @@ test.each([
   { proxyVote: { leader: 1 } },
 ])("the impossible state %j is rejected", (own) =>
   expect(() => situation(own, [])).toThrow(/a member|a history|a repair|only|a proxy/),
+);
+
+const ABSTAINS = { ...NEW, lacksHistory: true, recoversUnattended: true };
+test.each([
+  ["may be new", {}, {}, false, undefined],
+  ["has abstained for twice initLimit", {}, {}, true, "lossAccepted"],
+  ["waits for a repair from Apache", APACHE, {}, false, "lossAccepted"],
+  ["may not create a database", {}, { dbAutocreate: false }, false, "lossAccepted"],
+])(
+  "recoverFromBestCopy, beside an intact voter and an unlisted one that %s",
+  (_, survivor, settings, isSettled, rule) => {
+    const { member, heard } = situation({ ...LOST, joined: [] }, [intact(AHEAD, survivor), ABSTAINS]);
+    expect(decide(new Situation({ ...member, ...settings }, heard, isSettled)).rule).toBe(rule);
+  },
 );
