@@ -5,7 +5,7 @@
  */
 import type { DiskOutcome, RoleName, ServerMark, SyncMode } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { counterOf } from "../../core/base/zxid.ts";
+import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../core/server/loss-request.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import type { Finding, ReportViolation } from "../base/finding.ts";
@@ -160,6 +160,13 @@ export class AcceptedLosses implements Checker {
       this.#committed = this.#committed.filter((zxid) => contains(tip, zxid) !== false);
       if (epoch > recovery.epoch) this.#recovery = undefined;
     }
+    // D1 is waived from the first lost commit on, but a later commit may only be lost by another accepted loss.
+    const required = this.#committed.findLast((zxid) => epochOf(zxid as Zxid) < epoch) ?? 0;
+    if (this.losingCommits.size > 0 && required > 0 && contains?.(tip, required) === false)
+      report(
+        "R5",
+        finding`${{ server: host }} leads without ${{ zxid: required }}, which no accepted loss has given up`,
+      );
     // The initial history is committed too. It may end with a restore, which is in no log.
     if (disks.payloads.has(tip) || counterOf(tip as Zxid) === 1) this.onCommitted(host, tip);
   }

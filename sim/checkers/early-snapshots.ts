@@ -18,6 +18,8 @@ class Progress {
   readonly logged: number[] = [];
   /** The snapshot that has begun, and does not have its final name yet. */
   writing: number | undefined;
+  /** A repair of removed files has interrupted a snapshot, which the server takes again afterwards. */
+  isRepeating = false;
 }
 
 export class EarlySnapshots {
@@ -33,7 +35,11 @@ export class EarlySnapshots {
       onRole: (host, _role, epoch) => void Object.assign(progress.of(host), { isServing: epoch > 0, first: Infinity }),
       // The snapshots of a start, of a restore and of a repair of removed files are not periodic.
       onRecovered: (host) => void (progress.of(host).first = Infinity),
-      onMark: (host, mark) => void (mark === "filesRewritten" && (progress.of(host).first = Infinity)),
+      onMark(host, mark) {
+        const own = progress.of(host);
+        if (mark === "filesLost") own.isRepeating ||= own.writing !== undefined;
+        if (mark === "filesRewritten") own.first = Infinity;
+      },
       onLogged: (host, zxid) => void progress.of(host).logged.push(zxid),
       onApplied(host, zxid) {
         const own = progress.of(host);
@@ -48,7 +54,9 @@ export class EarlySnapshots {
         if (verb === "rename") own.writing = undefined;
         if (verb !== "append" || own.writing === zxid) return;
         own.writing = zxid;
-        if (!servers.disks.removals.suspended.has(host)) this.#onBegun(host, zxid);
+        if (servers.disks.removals.suspended.has(host)) return;
+        if (!own.isRepeating) this.#onBegun(host, zxid);
+        own.isRepeating = false;
       },
     });
   }

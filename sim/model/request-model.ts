@@ -142,12 +142,16 @@ class RequestModel {
   #setData({ path, version, data }: SetDataStep): Expected {
     const expected = this.#versioned(path, Perms.WRITE, version);
     if (expected.err !== Code.OK && expected.err !== Code.BADVERSION) return expected;
-    const before = this.#model.nodes.get(path)?.data?.length ?? 0;
-    const quota = this.#quota(path, 0, (bytesOf(data)?.length ?? 0) - before);
+    const before = this.#model.nodes.get(path);
+    const growth = (bytesOf(data)?.length ?? 0) - (before?.data?.length ?? 0);
+    const quota = this.#quota(path, 0, growth);
+    // The leader measures the growth in its tree, which may lack the node's last write.
+    const mayBePending = this.#model.lastZxid - (before?.mzxid ?? 0) < this.#rules.inFlight - 1;
+    const mayHaveGrown = growth === 0 && mayBePending && this.#quota(path, 0, 1) !== "fine";
     if (quota === "exceeded") return { err: Code.QUOTAEXCEEDED };
     const node = this.#view(path)!;
     if (expected.err === Code.OK) this.#changed.set(path, { ...node, version: node.version + 1 });
-    return { mayExceed: quota === "near", ...expected };
+    return { mayExceed: quota === "near" || mayHaveGrown, ...expected };
   }
 
   #quota(path: string, count: number, bytes: number): "fine" | "near" | "exceeded" {

@@ -97,7 +97,7 @@ export class EnsembleRun {
         accepting: this.checkers.losses.accepting,
         provoked: this.probes.provoked,
         hasTwin: this.checkers.steps.hasTwin,
-        isBeyondRepair: () => this.#isBeyondRepair(),
+        isBeyondRepair: () => this.isBeyondRepair(),
       }),
     });
     const report = (this.report = this.verdict.report);
@@ -249,7 +249,7 @@ export class EnsembleRun {
   }
 
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
-  #isBeyondRepair(): boolean {
+  isBeyondRepair(): boolean {
     const { repairs, truth, commits } = this.checkers;
     if (this.operator.refusing.size > 0 || this.#isDataOnObservers()) return true;
     const waiting = [...repairs.waiting, ...repairs.withoutEpochs];

@@ -49,6 +49,11 @@ export class ClientDecoder {
     );
   }
 
+  /** The client has sent only a part of its last request. */
+  get isMidRequest(): boolean {
+    return this.#sent.isMidFrame;
+  }
+
   /** Bytes from the server to the client. */
   received(bytes: Uint8Array): void {
     const packets = this.#packets;
@@ -67,6 +72,10 @@ class Direction {
 
   constructor(isEstablished: boolean) {
     this.#isEstablished = isEstablished;
+  }
+
+  get isMidFrame(): boolean {
+    return (this.#frames?.buffered ?? 0) > 0;
   }
 
   accept(bytes: Uint8Array, onFrame: (frame: Reader, isHandshake: boolean) => void): void {

@@ -12,6 +12,8 @@ export interface Contact {
   /** The handshake and the requests without a reply, and the time of the last reply. */
   unanswered: number;
   answeredAt: Micros;
+  /** A part of a request renews the session too. */
+  readonly isMidRequest: () => boolean;
   /** The first request since the server last reported the session. */
   unreported: { readonly xid: number; answeredAt: Micros } | undefined;
   /** When the server last reported the session, or applied its createSession. */
@@ -25,10 +27,11 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
     super(() => new Set());
   }
 
-  open(host: string, session: bigint, timeout: number): Contact {
+  open(host: string, session: bigint, timeout: number, isMidRequest: () => boolean): Contact {
     const contact = {
       session,
       timeout,
+      isMidRequest,
       unanswered: 1,
       answeredAt: -1,
       unreported: undefined,
@@ -43,7 +46,7 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
   explains(host: string, { id, timeout }: Touch, since: Micros, config: ServerConfig): boolean {
     for (const one of this.of(host)) {
       const granted = Math.min(Math.max(one.timeout, config.minSessionTimeout), config.maxSessionTimeout);
-      const isActive = one.unanswered > 0 || one.answeredAt >= since;
+      const isActive = one.unanswered > 0 || one.answeredAt >= since || one.isMidRequest();
       if (isActive && (one.session === id || one.session === 0n) && granted === timeout) return true;
     }
     return false;

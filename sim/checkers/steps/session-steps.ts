@@ -147,10 +147,10 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     let hasLogin = false;
     const requests: (SetWatchesRequest & { readonly xid: number })[] = [];
     let events: { readonly type: number; readonly path: string | null }[] = [];
-    return new ClientDecoder({
+    const decoder: ClientDecoder = new ClientDecoder({
       connectRequest: (request) => {
         [hello, restoredIn] = [this.#helloOf(host, request), this.#restoredIn];
-        contact = this.contacts.open(host, hello.session, hello.timeout);
+        contact = this.contacts.open(host, hello.session, hello.timeout, () => decoder.isMidRequest);
       },
       connectResponse: (response) => {
         if (hello === undefined) return;
@@ -207,6 +207,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
         events = [];
       },
     });
+    return decoder;
   }
 
   #enter(host: string): void {

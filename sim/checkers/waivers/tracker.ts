@@ -30,9 +30,9 @@ import { RemovalWindows } from "../disk/removal-windows.ts";
 
 const ACCEPTED_LOSS = "recoverFromBestCopy has given up writes that only damaged voters had";
 
-/** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
+/** The ways in which a forked or shortened history first shows. A commit with too few copies is not one, unless it has none. */
 function showsLostHistory(invariant: InvariantId, { holders }: Subjects): boolean {
-  return ["I1", "I2", "I4", "I6", "D8"].includes(invariant) || (invariant === "D1" && holders === undefined);
+  return ["I1", "I2", "I4", "I6", "D8"].includes(invariant) || (invariant === "D1" && (holders ?? []).length === 0);
 }
 
 export class WaiverTracker implements Waivers, Observer {
@@ -87,10 +87,14 @@ export class WaiverTracker implements Waivers, Observer {
 
   /** The only data loss is that of whole disks, of voters that the others know as members. */
   get #onlyDetectableWipes(): boolean {
-    const { voters, config, faults } = this.#scenario;
-    if (voters === 1 || config.reconfigEnabled === true || this.#wipes.isUndetectable) return false;
+    const { voters, config } = this.#scenario;
+    return voters > 1 && config.reconfigEnabled !== true && !this.#hasUndetectableLoss;
+  }
+
+  get #hasUndetectableLoss(): boolean {
+    const { faults } = this.#scenario;
     const others = faults.filter((one) => one.fault.kind !== "loseDisk" && this.#tookEffect(one.fault));
-    return !others.some((one) => losesDurableData(one, faults));
+    return this.#wipes.isUndetectable || others.some((one) => losesDurableData(one, faults));
   }
 
   /** Call it at each violation, because one may show that commits are lost. See `AcceptedLosses` for `losingCommits`. */
@@ -107,9 +111,15 @@ export class WaiverTracker implements Waivers, Observer {
     // The snapshot of the best copy may hold some effects of the lost txns, which the model lacks (D6, F6).
     if (losingCommits.size > 0 && (showsLostHistory(invariant, subjects) || invariant === "D6" || invariant === "F6"))
       this.#acceptedLoss = [{ what: "durability", because: ACCEPTED_LOSS, hosts: [...losingCommits] }];
-    // An accepted loss does not excuse a violation of its own conditions.
-    const givesUp = invariant === "R5" ? this.#inForce : [...this.#inForce, ...this.#acceptedLoss];
+    const givesUp =
+      invariant === "R5" ? this.#waiversOfAcceptedLoss(subjects) : [...this.#inForce, ...this.#acceptedLoss];
     return { givesUp, voters, hasHiddenLoss: !this.#onlyDetectableWipes };
+  }
+
+  /** No loss of data excuses a member's decision. Its outcome depends on losses that no member can detect. */
+  #waiversOfAcceptedLoss({ server, zxids }: Subjects): readonly Waiver[] {
+    const isOfDecision = server !== undefined && zxids === undefined;
+    return this.#inForce.filter(({ what }) => what !== "durability" || (!isOfDecision && this.#hasUndetectableLoss));
   }
 
   onAdopted(host: string, epoch: number): void {

@@ -7,12 +7,23 @@ export function checkAgreementAfterLoss(run: EnsembleRun): void {
   const { ensemble, checkers } = run;
   if (checkers.losses.losingCommits.size === 0) return;
   const treeOf = (host: string): DataTree => run.databaseOf(host)!.tree;
-  const [first = "", ...others] = ensemble.names;
+  // An observer that was absent may have the data that an empty start has given up, and then waits for an operator.
+  const servers = ensemble.united() ? ensemble.names : checkers.voters.current.voters;
+  const [first = "", ...others] = servers;
   const haveConverged = (): boolean =>
-    ensemble.united() && others.every((host) => treeOf(host).shownZxid === treeOf(first).shownZxid);
-  if (ensemble.united()) run.runUntil(run.recoveryLimit, haveConverged);
-  if (!haveConverged()) return;
+    ensemble.united(servers) && others.every((host) => treeOf(host).shownZxid === treeOf(first).shownZxid);
+  if (ensemble.united(servers)) run.runUntil(run.recoveryLimit, haveConverged);
+  if (!haveConverged()) {
+    if (!run.isBeyondRepair()) run.report("R5", finding`the voters do not converge after an accepted loss`);
+    return;
+  }
+  const sessionsOf = (host: string): string =>
+    Array.from(run.databaseOf(host)!.sessions.committed(), ([id]) => String(id))
+      .toSorted()
+      .join();
   for (const host of others) {
+    if (sessionsOf(host) !== sessionsOf(first))
+      run.report("R5", finding`after an accepted loss, the sessions differ on ${{ hosts: [first, host] }}`);
     const path = firstDifference(treeOf(first), treeOf(host), "/");
     if (path !== undefined)
       run.report("R5", finding`after an accepted loss, ${{ path }} differs on ${{ hosts: [first, host] }}`);
@@ -30,7 +41,14 @@ function firstDifference(one: DataTree, other: DataTree, path: string): string |
   return undefined;
 }
 
+/** Every change of a node shows in these fields. */
 function describe(tree: DataTree, path: string): string {
   const node = tree.find(path);
-  return [tree.czxid(node), tree.mzxid(node), tree.cversion(node), ...tree.children(node).toSorted()].join("/");
+  return [
+    tree.czxid(node),
+    tree.mzxid(node),
+    tree.cversion(node),
+    tree.aversion(node),
+    ...tree.children(node).toSorted(),
+  ].join("/");
 }

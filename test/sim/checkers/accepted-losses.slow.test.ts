@@ -81,6 +81,21 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
         ],
       },
     ],
+    "a voter is down, where a lost disk waives most invariants": [
+      losing([crashAt(500, "server1", { down: 1900 }), wipe("server2"), shortened[1]], {
+        config: { ...rolling.config, reconfigEnabled: true },
+      }),
+      patch("R5", ACCEPTANCE, "bestCopy(view, voters) : «undefined»", "bestCopy(view, voters)"),
+    ],
+    "a voter does not rejoin after commits are lost": [
+      losing([LAGGING, ...MAJORITY]),
+      patch(
+        "R5",
+        "core/server/data-loss/screening.js",
+        "if («isExcluded(s, message)»)",
+        "s.view.myId === 3 && s.needsRepair",
+      ),
+    ],
     "the setting is off": [
       losing(MAJORITY, { ensemble: {} }),
       patch("R5", "core/server/data-loss/rejoin.js", "ensemble.recoverFromBestCopy === true", "true"),

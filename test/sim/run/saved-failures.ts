@@ -216,6 +216,18 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "expiry-is-committed-after-an-accepted-loss": {
     bug: patch("E2", "sim/checkers/steps/zab-steps.js", "«this.isOff» ? zxid <= applied", "false"),
   },
+  "all-voters-start-anew-in-an-earlier-epoch": {
+    bug: patch("L1", "sim/checkers/waivers/tracker.js", "(holders ?? []).length === 0", "holders === undefined"),
+  },
+  "quota-counts-a-pending-write-as-growth": {
+    bug: patch("data model", "sim/model/request-model.js", "growth === 0", "false"),
+  },
+  "snapshot-is-repeated-after-a-repair": {
+    bug: patch("F10", "sim/checkers/early-snapshots.js", "!own.isRepeating", "true"),
+  },
+  "half-a-request-renews-its-session": {
+    bug: patch("Z1", "sim/checkers/steps/contacts.js", "one.isMidRequest()", "false"),
+  },
   "only-an-observer-has-data": { bug: patch("L1", "sim/run/ensemble-run.js", "this.#isDataOnObservers()", "false") },
   "best-copy-has-effects-of-lost-txns": {
     bug: patch("D6", "sim/checkers/waivers/tracker.js", 'invariant === "D6"', "false"),
