@@ -254,10 +254,10 @@ export class EnsembleRun {
     if (this.operator.refusing.size > 0 || this.#isDataOnObservers()) return true;
     const waiting = [...repairs.waiting, ...repairs.withoutEpochs];
     if (!waiting.some((host) => truth.mayBeDamaged(host))) return false;
-    if (this.#mustAcceptLoss()) return false;
     const usable = this.ensemble.names.filter((host) => !waiting.includes(host) && !this.faulty.includes(host));
-    // A reconfiguration that is logged and not committed needs a quorum of its voters too.
+    if (!this.checkers.voters.current.isQuorum(new Set(usable))) return !this.#mustAcceptLoss();
+    // A reconfiguration that is logged and not committed needs a quorum of its voters too. The damaged ones may not know it.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);
-    return [this.checkers.voters.current, ...pending].some((voters) => !voters.isQuorum(new Set(usable)));
+    return pending.some((voters) => !voters.isQuorum(new Set(usable)));
   }
 }

@@ -163,7 +163,10 @@ export const RULES: Readonly<Record<string, Rule>> = {
       const own = s.voters.find(({ id }) => id === s.view.myId);
       if (!isLeaderless(s) || own === undefined) return undefined;
       const isLost = wait !== undefined && WAITS[wait].kind === "data";
-      const copy = isLost && !own.isIntact ? (commandedCopy(s, s.voters) ?? unattendedCopy(s)) : undefined;
+      // The others may need this member for a pending reconfig that it does not know. Only their command shows that.
+      const mayBeNeeded = wait === undefined && s.view.current.version > 0 && s.needsRepair && !own.isOther;
+      const commanded = isLost || mayBeNeeded ? commandedCopy(s, s.voters) : undefined;
+      const copy = own.isIntact ? undefined : (commanded ?? (isLost ? unattendedCopy(s) : undefined));
       // A damaged copy gets the others' votes only after its own server has salvaged it.
       if (copy === undefined || (!copy.isIntact && copy !== own)) return cast && { does: "withdrawVote" };
       const isCast = cast?.leader === copy.id && cast.peerEpoch === copy.epoch && cast.zxid === copy.zxid;

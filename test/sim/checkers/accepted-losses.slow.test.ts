@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { crashAt, faultAt } from "../../../sim/faults/records.ts";
-import { runScenario, scenario, writeScenario } from "../../../sim/index.ts";
+import { ACCEPT_LOSS_REQUEST, lossRequest, parseCopy } from "../../../core/server/loss-request.ts";
+import { textOf } from "../run/saved-failures.ts";
+import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
 import { expectToCatch, patch } from "../../support/ties/ties.ts";
 
 const ACCEPTANCE = "core/server/data-loss/acceptance.js";
@@ -43,6 +45,23 @@ test("writes that only damaged voters had are waived as lost, unless the run is 
 test("a first start without the observer accepts no loss", () => {
   const { violation, marks } = runScenario(losing([crashAt(0, "server4", { down: 2400 })], { observers: 1 }));
   expect([violation, marks.has("loss accepted")]).toEqual([undefined, false]);
+});
+
+test("the command of a wait also reaches a damaged voter that does not know the pending reconfig", () => {
+  const given = readScenario(textOf("damaged-voter-lacks-a-pending-reconfig"));
+  const repaired = [];
+  runScenario(given, {
+    budget: { givesUp: [{ what: "durability", because: "an operator accepts a loss", hosts: [] }] },
+    attach(world) {
+      world.at(given.calmAt + 2000, () => {
+        const { actor, disk, clock } = world.host("server1");
+        const copy = parseCopy(/--copy (\S+)/.exec(actor.waiting.command)[1]);
+        disk.put(ACCEPT_LOSS_REQUEST, Buffer.from(lossRequest(Math.floor(clock.wall(world.now)), copy)));
+        world.hear({ onMark: (host, mark) => void (mark === "repairFinished" && repaired.push(host)) });
+      });
+    },
+  });
+  expect(repaired).toEqual(["server2"]);
 });
 
 test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => {
