@@ -30,6 +30,10 @@ export class Reasons {
         const outage = this.#outages.get(host);
         if (outage !== undefined) outage.events = 0;
       },
+      // The roles may have failed because of the removed files.
+      onMark: (host, mark) => {
+        if (mark === "filesRewritten" && this.#outages.has(host)) this.#outages.set(host, { roles: 0, events: 0 });
+      },
       onRole: (host, role, epoch) => {
         const hasRole = role !== "looking" && role !== "readonly";
         if (hasRole && epoch > 0) this.#outages.delete(host);

@@ -48,7 +48,8 @@ export function drawFaults(
   if (enabled.length === 0) enabled.push(pick(prng, singles));
   const faults: ScheduledFault[] = [];
   const count = 1 + prng.below(12);
-  while (faults.length < count) faults.push(...pick(prng, enabled)(prng, stage));
+  // A pattern that needs more servers gives no fault.
+  for (let draws = 0; draws < count && faults.length < count; draws++) faults.push(...pick(prng, enabled)(prng, stage));
   return only !== undefined || prng.chance(1, UNSAFE_ONE_IN) ? faults : withoutDurabilityLoss(faults, stage.voters);
 }
 

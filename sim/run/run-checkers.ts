@@ -27,6 +27,7 @@ import type { Verdict } from "./verdict.ts";
 import type { Observer } from "../faults/fact-listener.ts";
 import { AcceptedLosses } from "../checkers/accepted-losses.ts";
 import { majorityOf } from "../ensemble/electorate.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
 import { nameOf } from "../base/names.ts";
 import { RemovedFiles } from "../checkers/removed-files.ts";
 
@@ -80,7 +81,9 @@ export function runCheckers(
   const { truth } = guarantees;
   const states = new WholeState(guarantees, (host) => run.databaseOf(host), report);
   guarantees.agreement.explainDigests = states.explainDigests;
-  const drainsWithin = slownessOf(scenario) * MICROS_PER_MILLI;
+  // A narrow window passes a reply in several round trips.
+  const { window, latency } = scenario.network;
+  const drainsWithin = slownessOf(scenario) * MICROS_PER_MILLI + (window < FAST_NETWORK.window ? 8 * latency[1] : 0);
   const steps = new StepChecker(
     { names, voters: voters.current, firstCounter, drainsWithin, disks: truth, peerOf, ...clocks },
     reportStep,

@@ -114,11 +114,11 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     const window = this.#disks.removals.open.get(host);
     status.hadRemoval ||= window !== undefined;
     if (window !== undefined && window.stage !== "guarded") return;
-    // Other checkers know what a fault may have done to the files.
+    // Other checkers know what a fault may have done to the files. The note that covers removed epochs begins no repair.
     if (
       outcome.kind === "failed" ||
       ((this.#subject.mayBeDamaged?.(host) ?? this.#disks.mayBeDamaged(host)) &&
-        !(status.isInRepair && status.hasRecovered))
+        !(status.isInRepair && status.hasRecovered && window === undefined))
     )
       return;
     const activity = this.#activityOf(host, status);

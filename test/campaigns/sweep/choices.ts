@@ -1,24 +1,17 @@
-/** Draws the options of `explore` for one seed, and runs it. */
+/** Draws the options of `explore` for one seed. */
 import { Prng } from "../../../core/base/prng.ts";
 import { pick } from "../../../sim/base/random.ts";
 import { drawSettings } from "../../../sim/explore/draw-settings.ts";
 import { hasStandaloneFault } from "../../../sim/explore/draw-standalone.ts";
 import type { Choices } from "../../../sim/explore/explore-seed.ts";
-import { exploreSeed } from "../../../sim/explore/explore-seed.ts";
 import type { Settings } from "../../../sim/explore/settings.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { FAULT_KINDS } from "../../../sim/faults/table.ts";
 
 const KINDS = FAULT_KINDS.flatMap(({ kind, draw }) => (draw === undefined ? [] : kind));
 
-/** Returns the failure, with the command that repeats it. */
-export function work(seed: number): string | undefined {
-  const choices = drawChoices(new Prng(seed).fork("sweep"));
-  const { violation } = exploreSeed(seed, choices);
-  return violation && `${violation.invariant}: ${violation.what}\n  npx vivarium replay ${seed} ${flagsOf(choices)}`;
-}
-
-function drawChoices(prng: Prng): Choices {
+export function drawChoices(seed: number): Choices {
+  const prng = new Prng(seed).fork("sweep");
   const standalone = prng.chance(1, 4);
   const voters = pick(prng, [1, 2, 2, 3, 4, 4, 5, 7]);
   const kinds = KINDS.filter((kind) => !standalone || hasStandaloneFault([kind], true));
@@ -42,7 +35,7 @@ function some(prng: Prng, all: readonly string[], most: number): string[] {
   return [...new Set(Array.from({ length: 1 + prng.below(most) }, () => pick(prng, all)))];
 }
 
-function flagsOf({ standalone, servers, only, ...settings }: Choices): string {
+export function flagsOf({ standalone, servers, only, ...settings }: Choices): string {
   const set = writeSettings(settings);
   return [
     standalone && "--standalone",

@@ -6,7 +6,7 @@ import { parseConfig } from "../../../net/config/file.ts";
 import { drawSettings } from "../../../sim/explore/draw-settings.ts";
 import { drawProfiled } from "../../../sim/explore/explore-seed.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
-import { readScenario, scenario } from "../../../sim/index.ts";
+import { drawScenario, readScenario, scenario } from "../../../sim/index.ts";
 import { ENSEMBLE_TABLE, NOT_SETTABLE, SERVER_TABLE } from "../../../sim/scenario/setting-table.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../../sim/scenario/settings.ts";
 import { Site } from "../../net/site.ts";
@@ -62,6 +62,13 @@ test("the profile production has the settings of the production guide, apart fro
 test("of eleven seeds, one has the production guide's settings, and two vary those of storage", () => {
   const abouts = Array.from({ length: 11 }, (_, i) => drawProfiled(100 + i, {})?.about ?? "");
   expect(["production", "storage"].map((word) => abouts.filter((one) => one.includes(word)).length)).toEqual([1, 2]);
+});
+
+test.each([1, 2])("a schedule for %i servers is drawn although one of its patterns needs more", (servers) => {
+  const drawn = Array.from({ length: 40 }, (_, seed) => drawScenario(seed, { servers, only: ["slow", "cut"] }));
+  expect(new Set(drawn.flatMap(({ faults }) => faults.map(({ fault }) => fault.kind)))).toEqual(
+    new Set(["slow", "cut"]),
+  );
 });
 
 test.each([

@@ -228,6 +228,16 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "half-a-request-renews-its-session": {
     bug: patch("Z1", "sim/checkers/steps/contacts.js", "one.isMidRequest()", "false"),
   },
+  "narrow-window-drains-after-a-ping": {
+    bug: patch("Z1", "sim/run/run-checkers.js", "window < FAST_NETWORK.window", "false"),
+  },
+  "rewritten-files-end-a-series-of-failed-roles": {
+    bug: patch("L10", "sim/checkers/reasons.js", 'mark === "filesRewritten"', "false"),
+  },
+  "epochs-are-removed-from-a-disk-that-skips-syncs": {
+    bug: patch("D4", "sim/checkers/recovery-check/recovery-check.js", "window === undefined", "true"),
+  },
+  "damaged-voter-lacks-a-pending-reconfig": { reaches: "too many damaged to repair" },
   "only-an-observer-has-data": { bug: patch("L1", "sim/run/ensemble-run.js", "this.#isDataOnObservers()", "false") },
   "best-copy-has-effects-of-lost-txns": {
     bug: patch("D6", "sim/checkers/waivers/tracker.js", 'invariant === "D6"', "false"),
