@@ -211,6 +211,9 @@ export class ServerSteps implements Observer {
       if (this.#running.has(name) && steps.hasInstalled(server, peer)) steps.endInstall(server, peer);
       if (server.term !== undefined) steps.lastTerms.set(name, server.term);
       steps.pastLeaders.of(name).add(server.elected).add(server.designated);
+      // Votes of the election before this role may still wait for a connection.
+      const round = steps.lastRounds.get(name);
+      if (!server.isLooking && round !== undefined) steps.lastRounds.set(name, round + 1);
       look.effect!({ server }, steps.state);
       return this.#running.has(name) ? this.#noteLoss(server) : undefined;
     }

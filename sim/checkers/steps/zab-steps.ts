@@ -51,7 +51,7 @@ export class ZabSteps extends Steps<State> {
   readonly notifiedDurable: Map<string, number> = new Map();
   /** When each server last changed its role or its configuration. */
   readonly changedAt: Map<string, Micros> = new Map();
-  /** For each process: the leaders that it has had, and the round of its last vote. */
+  /** For each process: the leaders that it has had, and the round before which its votes are old. */
   readonly pastLeaders: DefaultMap<string, Set<string>> = new DefaultMap(() => new Set());
   readonly lastRounds: Map<string, number> = new Map();
   /** Each leader's proposals whose bytes have not appeared yet, with the time on its wall clock. */

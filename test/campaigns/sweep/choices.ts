@@ -8,7 +8,7 @@ import type { Settings } from "../../../sim/explore/settings.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { FAULT_KINDS } from "../../../sim/faults/table.ts";
 
-const KINDS = FAULT_KINDS.flatMap(({ kind, draw }) => (draw === undefined ? [] : kind));
+const KINDS = FAULT_KINDS.flatMap((row) => (row.draw === undefined ? [] : row.kind));
 
 export function drawChoices(seed: number): Choices {
   const prng = new Prng(seed).fork("sweep");

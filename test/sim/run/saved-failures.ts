@@ -238,6 +238,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("D4", "sim/checkers/recovery-check/recovery-check.js", "window === undefined", "true"),
   },
   "damaged-voter-lacks-a-pending-reconfig": { reaches: "too many damaged to repair" },
+  "queued-vote-of-the-last-election": {
+    bug: patch("Z1", "sim/checkers/steps/server-steps.js", "round !== undefined", "false"),
+  },
   "only-an-observer-has-data": { bug: patch("L1", "sim/run/ensemble-run.js", "this.#isDataOnObservers()", "false") },
   "best-copy-has-effects-of-lost-txns": {
     bug: patch("D6", "sim/checkers/waivers/tracker.js", 'invariant === "D6"', "false"),
