@@ -57,6 +57,7 @@ function problemOf(status: ServerStatus, roles: number): string | undefined {
   const { waiting } = status;
   if (!waiting?.reason) return "states no reason";
   if (GAUGE.read(status, 0) !== 1) return "its metric does not say that it waits";
-  const hidesFailures = roles >= ROLES_MAX && waiting.kind === "progress" && waiting.name !== "stopping";
+  const isOtherWork = waiting.name === "stopping" || waiting.name === "rewritingFiles";
+  const hidesFailures = roles >= ROLES_MAX && waiting.kind === "progress" && !isOtherWork;
   return hidesFailures ? `reports progress although ${roles - 1} roles in a row have failed` : undefined;
 }

@@ -205,7 +205,7 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
       quorumSasl: false,
       together: ({ servers }) => {
         const moved = PORT_NAMES.filter(() => prng.chance(2, 3));
-        return [{ op: "reconfig", joining: memberLine(idOf(servers.at(position)!), true, moved) }];
+        return [{ op: "reconfig", joining: memberLine(idOf(servers.at(position % servers.length)!), true, moved) }];
       },
       faults: ({ at }) => [crashAt(at + prng.below(60), "leader", { down: 1 + prng.below(60) })],
     };

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { parseConfig } from "../../../net/config/file.ts";
+import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { drawSettings } from "../../../sim/explore/draw-settings.ts";
 import { drawProfiled } from "../../../sim/explore/explore-seed.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
@@ -69,6 +70,11 @@ test.each([1, 2])("a schedule for %i servers is drawn although one of its patter
   expect(new Set(drawn.flatMap(({ faults }) => faults.map(({ fault }) => fault.kind)))).toEqual(
     new Set(["slow", "cut"]),
   );
+});
+
+test("every focus of a dense run can be drawn for a single voter", () => {
+  for (let seed = 100_650; seed < 100_675; seed++)
+    for (const nth of [0, 1, 2]) expect(drawDense(seed, nth, { servers: 1 }).scenario.voters).toBe(1);
 });
 
 test.each([

@@ -241,6 +241,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "queued-vote-of-the-last-election": {
     bug: patch("Z1", "sim/checkers/steps/server-steps.js", "round !== undefined", "false"),
   },
+  "files-are-rewritten-after-failed-roles": {
+    bug: patch("L10", "sim/checkers/reasons.js", 'waiting.name === "rewritingFiles"', "false"),
+  },
   "only-an-observer-has-data": { bug: patch("L1", "sim/run/ensemble-run.js", "this.#isDataOnObservers()", "false") },
   "best-copy-has-effects-of-lost-txns": {
     bug: patch("D6", "sim/checkers/waivers/tracker.js", 'invariant === "D6"', "false"),
