@@ -226,7 +226,13 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("F10", "sim/checkers/early-snapshots.js", "!own.isRepeating", "true"),
   },
   "half-a-request-renews-its-session": {
-    bug: patch("Z1", "sim/checkers/steps/contacts.js", "one.isMidRequest()", "false"),
+    bug: {
+      violates: "Z1",
+      edits: [
+        { file: "sim/checkers/steps/contacts.js", find: "one.isMidRequest()", replace: "false" },
+        { file: "sim/run/run-checkers.js", find: "8 * latency[1]", replace: "0" },
+      ],
+    },
   },
   "narrow-window-drains-after-a-ping": {
     bug: patch("Z1", "sim/run/run-checkers.js", "window < FAST_NETWORK.window", "false"),
