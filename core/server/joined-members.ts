@@ -19,7 +19,10 @@ import { logRefusal } from "../base/invalid.ts";
 
 export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMembers");
 
-/** Clears the set when a standalone server runs in a former member's directory: an ensemble grown from it is new. */
+/**
+ * Clears the set when a standalone server runs in a former member's directory: an ensemble grown from it is new.
+ * storage/completeness.ts recognizes such a directory by this file's length of one byte.
+ */
 export function* forgetMembers(io: DiskIo): DiskJob {
   if ((yield* storedCurrentEpoch(io)) > 0) yield* attempt(writeSmallFile(io, JOINED_MEMBERS, "\n"));
 }

@@ -7,8 +7,8 @@
  * - `reached.ZXID`: the history went up to that zxid at a start, or after a TRUNC, SNAP or restore. It replaces the
  *   others, since an old log is not appended to afterwards.
  *
- * A standalone server also keeps its oldest mark. It skips no zxid, as Apache's server may, so a gap between its oldest
- * and its newest mark is a missing log. A start moves the oldest mark past the txns that it cannot vouch for.
+ * A standalone server also keeps its oldest mark. Unlike Apache's server it never skips a zxid, so a gap between its
+ * oldest and its newest mark is a missing log. A start moves the oldest mark past any zxid that Apache may have skipped.
  *
  * A mark is created after the fact that it states is durable, and removed before the history is truncated or replaced.
  * Only after a removal of files does it come first, so that a start reports the loss (lost-files/rewrite.ts).

@@ -88,6 +88,7 @@ export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: M
 export function* letVote(io: DiskIo, config: ServerConfig): DiskJob {
   const recovered = yield* recover(io, { ...config, dbAutocreate: true, purgeInterval: 0 });
   const lineage = new Lineage();
+  // The lineage comes first, because it recognizes a salvage by the missing currentEpoch.
   yield* lineage.load(io, recovered);
   yield* replaceLostEpochs(io, recovered.lastZxid);
   yield* lineage.resume(io, recovered.lastZxid);
