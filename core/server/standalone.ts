@@ -41,8 +41,10 @@ import type { PortServer, ServerMode, WordAnswer } from "./clients/port.ts";
 import type { ClientPort } from "./clients/port.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { DiskSpace } from "./disk-space.ts";
-import { FileCheck } from "./file-check.ts";
-import { waitForFiles } from "./file-waits.ts";
+import { FileCheck } from "./files/check.ts";
+import { waitForStorage } from "./files/waits.ts";
+import type { Writability } from "./files/writability.ts";
+import { writability } from "./files/writability.ts";
 import { forgetMembers } from "./joined-members.ts";
 import type { Monitor } from "./monitoring/monitor.ts";
 import { RoleState } from "./role-state.ts";
@@ -88,7 +90,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     this.#parts = new ServerParts(config, bugsOf(options.mutants), this.#prng, this, () => ({
       state: this.serving ? this.state : undefined,
       mode: this.mode,
-      waiting: this.#files.isSuspended ? waitForFiles(this.#files.obstacle, false) : undefined,
+      waiting: waitForStorage(this.#writability, false),
       lacksFiles: this.#files.isSuspended,
     }));
     this.#port = this.#parts.port;
@@ -110,7 +112,10 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     return this.#restore?.phase === "draining";
   }
   get refusingWrites(): boolean {
-    return this.#serving!.space.exhausted || this.#files.obstacle !== undefined;
+    return this.#writability.writes === "refused";
+  }
+  get #writability(): Writability {
+    return writability(this.#files.phase, this.#serving?.log, this.#serving?.space);
   }
   /** For tests and checkers: the state once it serves. */
   get state(): ServerState | undefined {
@@ -248,7 +253,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     if (this.#restore === undefined || this.#restore.phase === "storing") return;
     const { phase, request } = this.#restore;
     if (phase === "new") {
-      if (!this.serving || this.refusingWrites || this.#files.isSuspended) {
+      if (!this.serving || this.#writability.writes !== "taken") {
         this.#restore = undefined;
         return answerRestore(cx, request, { kind: "refused", reason: NO_WRITES });
       }
@@ -294,7 +299,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
 
   /** Writes wait for the first attempt at a repair. If that fails, they are refused until a later one succeeds. */
   #onFilesChecked(cx: Context, hasResumed: boolean): void {
-    if (!hasResumed && this.#files.obstacle === undefined) return;
+    if (!hasResumed && this.#files.phase.kind !== "obstructed") return;
     const { log, logAndSync, role } = this.#serving!;
     if (hasResumed) {
       logAndSync.onResumed(cx);
@@ -318,7 +323,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     if (result instanceof StorageError) return cx.halt(EXIT_DATA_DIRECTORY, startFailure(result));
     if (result.lastZxid < 0) return cx.halt(EXIT_DATA_DIRECTORY, NO_DATABASE);
     this.#parts.stats.recovered(result.txnsReplayed, result.snapshotLoadTime);
-    this.#files.skipped = result.skipped ?? [];
+    this.#files.onRecovered(result.skipped);
     this.#serve(cx, result);
     this.#stopWhenIdle(cx);
   }
@@ -366,7 +371,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     role.snapshots.takeAt(cx, log.appendedZxid);
   }
   takeSnapshot(cx: Context): void {
-    if (this.#files.obstacle !== undefined) this.#parts.stats.count("snapshot_error_count");
+    if (this.#files.phase.kind === "obstructed") this.#parts.stats.count("snapshot_error_count");
     else if (!this.#files.isSuspended) this.#serving!.role.snapshots.take(cx);
   }
 

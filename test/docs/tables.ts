@@ -2,7 +2,7 @@
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { OTHERWISE, RULES } from "../../core/server/data-loss/table.ts";
 import { RESOURCES } from "../../core/server/monitoring/resources.ts";
-import { FILE_WAITS } from "../../core/server/file-waits.ts";
+import { FILE_WAITS } from "../../core/server/files/waits.ts";
 import { ROLE_WAITS } from "../../core/server/role-waits.ts";
 import { WAITS } from "../../core/server/data-loss/waits.ts";
 import { CONFIG_KEY_GROUPS } from "../../net/config/keys.ts";

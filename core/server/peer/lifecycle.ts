@@ -29,7 +29,7 @@ import { Database } from "../database.ts";
 import { deadSessions } from "../dead-sessions.ts";
 import { EarlyLearners } from "../early-learners.ts";
 import { ElectionBackoff } from "../election-backoff.ts";
-import { FileCheck } from "../file-check.ts";
+import { FileCheck } from "../files/check.ts";
 import type { Membership } from "../membership.ts";
 import { configIn } from "../membership.ts";
 import { sharesAddress } from "../own-members.ts";
@@ -172,7 +172,7 @@ export class PeerLifecycle {
     const { config, bugs, stats } = this.#parts;
     const { tree } = result;
     this.database = new Database(cx, config, result, bugs);
-    this.files.skipped = result.skipped ?? [];
+    this.files.onRecovered(result.skipped);
     this.#membership.onRecovered(cx, tree);
     // The election reads this server's address first, because the replaced configuration may lack it.
     this.election.viewChanged(cx);

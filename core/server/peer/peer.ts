@@ -24,7 +24,8 @@ import type { Role } from "../../zab/role.ts";
 import type { ClientLink } from "../clients/connection.ts";
 import type { PortServer, ServerMode, WordAnswer } from "../clients/port.ts";
 import type { Database } from "../database.ts";
-import { waitForFiles } from "../file-waits.ts";
+import { waitForStorage } from "../files/waits.ts";
+import { writability } from "../files/writability.ts";
 import type { Contacts } from "../../quorum/contacts.ts";
 import { describeRefusals, withRefusals } from "../contact-messages.ts";
 import { PeerElectionHost } from "./election-host.ts";
@@ -197,7 +198,7 @@ export class PeerActor implements Actor, PortServer {
     const { active, state, phase, isServing, isStopping, lastRole, backoff, files } = this.#life;
     const { diskError, accepted } = this.#parts.epochs;
     const facts = { phase: phase.kind, isStopping, failedRoles: backoff.failedRoles, lastRole, diskError };
-    const forFiles = files.isSuspended ? waitForFiles(files.obstacle, true) : undefined;
+    const forFiles = waitForStorage(writability(files.phase, this.database?.log), true);
     const { contacts } = this;
     let waiting = forFiles ?? (isServing ? this.waiting : whyNotServing(this.waiting, facts));
     if (!isServing && contacts.refusals.length > 0) waiting = withRefusals(waiting!, this.#life.loss.awaited, contacts);

@@ -4,7 +4,7 @@ import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 import { runScenario, scenario, writeScenario } from "../../../sim/index.ts";
 import { expectToCatch, patch } from "../../support/ties/ties.ts";
 
-const CHECK = "core/server/file-check.js";
+const CHECK = "core/server/files/check.js";
 const REWRITE = "core/storage/lost-files/rewrite.js";
 const host = "server1";
 const SINGLE = { standalone: true, voters: 1 };
@@ -43,7 +43,10 @@ test.each([
 
 test("the checkers find bugs in the check and the repair of removed files", { timeout: 300_000 }, () => {
   const trials = {
-    "late check": [removing("logs"), patch("F8", CHECK, "cx.now + FILE_CHECK_INTERVAL", "cx.now + 11000")],
+    "late check": [
+      removing("logs"),
+      patch("F8", "core/server/files/schedule.js", "cx.now + FILE_CHECK_INTERVAL", "cx.now + 11000"),
+    ],
     "false alarm": [removing("logs"), patch("F8", CHECK, "!needsSuspension(found)", "false")],
     "no check before the exit": [
       removing("logs", [STOP]),

@@ -39,7 +39,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: patch("D4", "core/storage/history-marks.js", "mark === undefined", "true"),
   },
   "removed-directory-stalls-writes-until-next-check": {
-    bug: patch("L8", "core/server/file-check.js", "«!this.isSuspended» && this.#server.log()", "false"),
+    bug: patch("L8", "core/server/files/check.js", "«!this.isSuspended» && this.#server.log()", "false"),
   },
   // The voters stop waiting for the observer, and elect a leader as at any first start.
   "first-start-accepts-a-loss-when-observer-is-late": {
@@ -72,11 +72,11 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "trunc-over-a-removed-epoch": { reaches: "tree asked for" },
   // A start needs the marked log, although the new snapshot has all its txns.
   "marked-log-is-removed-during-a-snap": {
-    bug: patch("R2", "core/server/file-check.js", "!lacksMarkedLog(others)", "true"),
+    bug: patch("R2", "core/server/files/inspector.js", "!lacksMarkedLog(others)", "true"),
   },
   // A member that cannot write its history again does not exit with 0.
   "stop-after-a-removal-during-a-trunc": {
-    bug: patch("F8", "core/server/file-check.js", "memory.history === undefined", "false"),
+    bug: patch("F8", "core/server/files/check.js", "memory.history === undefined", "false"),
   },
   // A member that can abandon its SNAP still has its history in memory.
   "stop-after-a-removal-before-a-snap-is-stored": { reaches: "removed files rewritten" },

@@ -1,17 +1,11 @@
-/** What a server says when another process has changed its files. file-check.ts decides; these rows only describe. */
-import { printable } from "../base/printable.ts";
-import type { ServerDescription } from "../config.ts";
-import { displayName } from "../storage/files.ts";
-import type { Change } from "../storage/lost-files/assessment.ts";
-import type { Waiting } from "./data-loss/wait-messages.ts";
-import type { WaitRow } from "./data-loss/waits.ts";
-
-/** Why lost files are not written again. */
-export interface Obstacle {
-  /** The directory may be another's now. Otherwise a write has failed. */
-  readonly isConflict: boolean;
-  readonly detail: string;
-}
+/** What a server says when another process has changed its files. check.ts decides; these rows only describe. */
+import { printable } from "../../base/printable.ts";
+import type { ServerDescription } from "../../config.ts";
+import { displayName } from "../../storage/files.ts";
+import type { Change } from "../../storage/lost-files/assessment.ts";
+import type { Waiting } from "../data-loss/wait-messages.ts";
+import type { WaitRow } from "../data-loss/waits.ts";
+import type { Writability } from "./writability.ts";
 
 const STEPS = "Follow [the steps](repair.md#files-that-change-under-a-running-server) before you stop the server.";
 
@@ -47,14 +41,14 @@ export function describeChange({ name, state }: Change, description: ServerDescr
   return `${displayName(name, description)} ${CHANGES[state]}`;
 }
 
-/** Without an obstacle, the first attempt is still in progress. */
-export function waitForFiles(obstacle: Obstacle | undefined, isMember: boolean): Waiting {
-  const name = obstacle === undefined ? "rewritingFiles" : obstacle.isConflict ? "foreignFiles" : "filesUnwritable";
+export function waitForStorage(storage: Writability, isMember: boolean): Waiting | undefined {
+  if (storage.writes === "taken" || storage.cause === "diskFull") return undefined;
+  const name = storage.cause;
   const { kind, says } = FILE_WAITS[name];
   const command = "vivarium status zoo.cfg";
-  if (obstacle === undefined) return { name, kind, reason: `this server ${says}`, command };
+  if (storage.writes === "delayed") return { name, kind, reason: `this server ${says}`, command };
   const reason =
-    `this server ${says}: ${printable(obstacle.detail)}. ` +
+    `this server ${says}: ${printable(storage.detail)}. ` +
     `${isMember ? "Unless the other members serve, its" : "Its"} memory may have the only copy of some writes. ` +
     `Before you stop it, follow "Files that change under a running server" in docs/repair.md`;
   return { name, kind, reason, command };

@@ -1,0 +1,243 @@
+/**
+ * Checks, while the server runs, that a restart would find its files. After a loss it suspends the server, which then
+ * neither acknowledges nor votes, and has the files written again from memory. If that is unsafe or fails, the server
+ * stays suspended, and each later check tries again. docs/internals/recovery.md has the safety argument.
+ */
+import type { Context, FileName, Millis } from "../../actor.ts";
+import { EXIT_DATA_DIRECTORY, EXIT_OK } from "../../exit-codes.ts";
+import { invariant } from "../../invariant.ts";
+import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
+import { attempt, StorageError } from "../../storage/disk-runner.ts";
+import type { Assessment } from "../../storage/lost-files/assessment.ts";
+import { isHostFile } from "../../storage/lost-files/assessment.ts";
+import type { Memory } from "../../storage/lost-files/rewrite.ts";
+import { rewriteLost } from "../../storage/lost-files/rewrite.ts";
+import type { Audit } from "../../verify.ts";
+import type { ServerParts } from "../server-parts.ts";
+import type { InspectedServer } from "./inspector.ts";
+import { Inspector } from "./inspector.ts";
+import type { Complete, FilePhase, Obstacle } from "./phase.ts";
+import { TRANSITIONS } from "./phase.ts";
+import { CheckSchedule } from "./schedule.ts";
+import { describeChange, waitForStorage } from "./waits.ts";
+
+/** How often a suspended server is asked whether its own disk work has ended. */
+const REST_POLL: Millis = 2;
+/** A recursive removal may still be running, and take the new files too. */
+const ATTEMPTS = 5;
+const ATTEMPT_PAUSE: Millis = 100;
+/** Attempts that keep failing, as with a large tree on a full disk, take one part in this many of the time. */
+const RETRY_SHARE = 4;
+/** After so many failed inspections in a row, the files count as lost. Before an exit, one is enough. */
+const FAILURES_MAX = 3;
+
+/** What the check needs of a single server or a member. */
+export interface CheckedServer extends InspectedServer {
+  /** The log passes no txn on any more. A member leaves its role or its election. */
+  onSuspended(cx: Context): void;
+  /** Undefined until the server's own disk work has ended. */
+  memory(cx: Context): Memory | undefined;
+  /** A check has ended. `hasResumed`: it has ended a suspension. */
+  onChecked(cx: Context, hasResumed: boolean): void;
+}
+
+class Conflict extends StorageError {}
+
+export class FileCheck {
+  #phase: FilePhase = { kind: "complete", failedInspections: 0 };
+  readonly #parts: ServerParts;
+  readonly #server: CheckedServer;
+  readonly #inspector: Inspector;
+  readonly #schedule = new CheckSchedule();
+  #isExiting = false;
+
+  constructor(parts: ServerParts, server: CheckedServer) {
+    this.#parts = parts;
+    this.#server = server;
+    this.#inspector = new Inspector(parts, server);
+  }
+
+  get phase(): FilePhase {
+    return this.#phase;
+  }
+
+  get isEnabled(): boolean {
+    return this.#parts.config.description.canInspect?.() === true;
+  }
+
+  get isSuspended(): boolean {
+    return this.#phase.kind !== "complete";
+  }
+
+  /** A requested check has not ended, or the files are incomplete. */
+  get isPending(): boolean {
+    return this.#schedule.isRequested || this.isSuspended || this.#isLogWaiting;
+  }
+
+  /** The log has found its file gone, and takes no write until a check has repaired that. */
+  get #isLogWaiting(): boolean {
+    return !this.isSuspended && this.#server.log()?.isSuspended === true;
+  }
+
+  /** The only place that changes the phase, and that tells the log and the server of the change. */
+  #enter(cx: Context, next: FilePhase): void {
+    const before = this.#phase.kind;
+    invariant(TRANSITIONS[before].includes(next.kind), `${next.kind} may follow ${before}`);
+    this.#phase = next;
+    if (before === "complete") {
+      this.#server.log()!.suspend();
+      cx.facts.mark?.("filesLost");
+    }
+    switch (next.kind) {
+      case "rewriting":
+        return this.#server.onSuspended(cx);
+      case "obstructed":
+        return this.#logObstacle(cx, next.obstacle);
+      case "complete":
+        this.#server.log()!.resume(cx);
+        return cx.facts.mark?.("filesRewritten");
+    }
+  }
+
+  // Requests and events
+
+  /** `skipped` are the snapshots that the start could not load. */
+  onRecovered(skipped: readonly FileName[] = []): void {
+    this.#inspector.skipped = skipped;
+  }
+
+  /** Asks for a check that begins after this call. */
+  request(): void {
+    if (this.isEnabled) this.#schedule.request();
+  }
+
+  /** The server stops, and acknowledges nothing more. Only the first call counts. */
+  requestLast(): void {
+    if (!this.#isExiting && this.#server.log() !== undefined) this.request();
+    this.#isExiting = true;
+  }
+
+  /** Halts, if the last check has ended. Otherwise returns false, and has to be called again after each check. */
+  exit(cx: Context): boolean {
+    this.requestLast();
+    const phase = this.#phase;
+    if (phase.kind === "obstructed" ? this.#schedule.isRequested : this.isPending) return false;
+    const failure =
+      phase.kind === "obstructed"
+        ? `the files may lack what a restart needs: ${phase.obstacle.detail}`
+        : this.#inspector.blocksStart;
+    cx.halt(failure === undefined ? EXIT_OK : EXIT_DATA_DIRECTORY, failure ?? "stopped");
+    return true;
+  }
+
+  deadline(): Millis {
+    const hasWork = this.#schedule.isRunning || (this.isEnabled && this.#server.log() !== undefined);
+    return hasWork ? this.#schedule.deadline(this.#isLogWaiting) : Infinity;
+  }
+
+  onDeadline(cx: Context): void {
+    if (cx.now >= this.deadline()) this.#schedule.onDeadline(cx, this.#isLogWaiting, this.#begin);
+  }
+
+  // One check
+
+  readonly #begin = (cx: Context): RunningJob => {
+    const startedAt = cx.now;
+    return this.#parts.disk.run(cx, this.#check.bind(this), (then, error) => {
+      this.#onEnded(then, error instanceof StorageError ? error : undefined, then.now - startedAt);
+    });
+  };
+
+  *#check(io: DiskIo): DiskJob {
+    if (this.#phase.kind === "complete") yield* this.#lookForLoss(io, this.#phase);
+    const { phase } = this;
+    if (phase.kind !== "complete") yield* repeatWhileRemoved(io, () => this.#repair(io, phase.lost));
+  }
+
+  *#lookForLoss(io: DiskIo, phase: Complete): DiskJob {
+    const found = yield* attempt(this.#inspector.inspect(io));
+    const log = this.#server.log();
+    if (log === undefined) return;
+    if (!log.isSuspended) {
+      phase.failedInspections = found instanceof StorageError ? phase.failedInspections + 1 : 0;
+      if (found instanceof StorageError) {
+        if (phase.failedInspections < FAILURES_MAX && !this.#isExiting) throw found;
+      } else if (!needsSuspension(found)) {
+        const error = yield* attempt(this.#inspector.tidy(io, found));
+        if (!(error instanceof StorageError)) return;
+        if (!this.#isExiting || found.losses.length === 0) throw error;
+      }
+    }
+    this.#enter(io.cx, { kind: "rewriting", lost: new Set() });
+  }
+
+  *#repair(io: DiskIo, lost: Set<FileName>): DiskJob {
+    let memory: Memory | undefined;
+    while ((memory = this.#server.memory(io.cx)) === undefined) yield* io.sleep(REST_POLL);
+    // A TRUNC or SNAP that could not be abandoned has begun another log.
+    const log = this.#server.log()!;
+    log.suspend();
+    const recheck = (): DiskJob<Assessment> => this.#inspectForWriting(io);
+    const { losses } = yield* recheck();
+    for (const { name } of losses) lost.add(name as FileName);
+    if (log.missingFile !== undefined) {
+      lost.add(log.missingFile);
+      this.#inspector.report(io.cx, { name: log.missingFile, state: "removed" });
+    }
+    yield* io.must(io.cx.reclaim!());
+    yield* rewriteLost(io, this.#parts.config, memory, lost, recheck);
+    if (memory.history === undefined && !this.#server.isDamaged())
+      throw new StorageError("files were removed while the history was being replaced");
+    this.#inspector.skipped = [];
+    const [again] = (yield* recheck()).losses;
+    if (again !== undefined) throw new StorageError(describeChange(again, this.#parts.config.description), "missing");
+  }
+
+  *#inspectForWriting(io: DiskIo): DiskJob<Assessment> {
+    const found = yield* this.#inspector.inspect(io);
+    const [conflict] = found.conflicts;
+    if (conflict !== undefined) throw new Conflict(describeChange(conflict, this.#parts.config.description));
+    return found;
+  }
+
+  #onEnded(cx: Context, error: StorageError | undefined, took: Millis): void {
+    const hasResumed = this.isSuspended && error === undefined;
+    const keepsFailing = this.isSuspended && error !== undefined && error.code !== "missing";
+    this.#schedule.onEnded(cx, keepsFailing ? RETRY_SHARE * took : 0);
+    if (error === undefined) {
+      this.#inspector.onComplete(cx, took);
+      if (hasResumed) this.#enter(cx, { kind: "complete", failedInspections: 0 });
+      cx.facts.mark?.("filesChecked");
+    } else if (this.#phase.kind !== "complete") {
+      const cause = error instanceof Conflict ? "foreignFiles" : "filesUnwritable";
+      this.#enter(cx, { kind: "obstructed", lost: this.#phase.lost, obstacle: { cause, detail: error.message } });
+    } else if (this.#inspector.isNew(error.message))
+      cx.facts.log("warn", "the check of the files has failed, and will be repeated", { failure: error.message });
+    this.#server.onChecked(cx, hasResumed);
+  }
+
+  #logObstacle(cx: Context, obstacle: Obstacle): void {
+    const { reason } = waitForStorage({ writes: "refused", ...obstacle }, this.#parts.config.ensemble !== undefined)!;
+    if (this.#inspector.isNew(reason))
+      cx.facts.log("error", "the files cannot be repaired: taking no writes", { reason });
+  }
+
+  verify(audit: Audit): void {
+    this.#schedule.verify(audit);
+    if (this.isSuspended) audit.mayIterate();
+    const isSettled = this.#phase.kind === "complete" || this.#phase.kind === "obstructed";
+    audit.holds(isSettled || this.#schedule.isRunning, "the first attempt at a repair of the files is in progress");
+  }
+}
+
+function* repeatWhileRemoved(io: DiskIo, repair: () => DiskJob): DiskJob {
+  for (let left = ATTEMPTS; ; yield* io.sleep(ATTEMPT_PAUSE)) {
+    const error = yield* attempt(repair());
+    if (!(error instanceof StorageError)) return;
+    if (error.code !== "missing" || --left === 0) throw error;
+  }
+}
+
+function needsSuspension({ losses, conflicts }: Assessment): boolean {
+  return conflicts.length > 0 || losses.some(({ name }) => !isHostFile(name));
+}
