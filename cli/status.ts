@@ -35,7 +35,8 @@ For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for 
 
 Exit code: 0 if the server serves, otherwise 1. If a member does not serve, standard error has the reason,
 a command that helps, and the name of the wait in docs/procedures.md. So it does if members have the data of
-two ensembles. It also names each port that a member has yet to bind, and recent refusals between members.`;
+two ensembles, or if a single server refuses writes. It also names each port that a member has yet to bind,
+and recent refusals between members.`;
 
 interface Target {
   readonly host: string;

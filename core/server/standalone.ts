@@ -91,6 +91,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
       state: this.serving ? this.state : undefined,
       mode: this.mode,
       waiting: waitForStorage(this.#writability, false),
+      refusesWrites: this.refusingWrites,
       lacksFiles: this.#files.isSuspended,
     }));
     this.#port = this.#parts.port;

@@ -8,7 +8,7 @@ import type { Address } from "../../core/actor.ts";
 import { counterOf, epochOf, formatZxid, zxidHex } from "../../core/base/zxid.ts";
 import type { ClientLink } from "../../core/server/clients/connection.ts";
 import { lastOperation } from "../../core/server/monitoring/connection-line.ts";
-import { sessionOf } from "../../core/server/monitoring/four-letter-words.ts";
+import { isReadOnly, sessionOf } from "../../core/server/monitoring/four-letter-words.ts";
 import { monitorValues, reportedNodeCount } from "../../core/server/monitoring/metrics.ts";
 import { DIGEST_VERSION } from "../../core/tree/digest.ts";
 import { isFileKey } from "../config/system-properties.ts";
@@ -61,7 +61,7 @@ export const COMMANDS: readonly Command[] = [
       .map(({ key, value, variable }) => (variable ? "" : `${key}=${value}\n`))
       .join(""),
   })),
-  serving("is_read_only isro", ({ mode }) => ({ read_only: mode === "read-only" })),
+  serving("is_read_only isro", (call) => ({ read_only: isReadOnly(call) })),
   serving("last_snapshot lsnp", ({ stats: { lastSnapshot: last } }) => ({
     zxid: last === undefined ? "ffffffffffffffff" : zxidHex(last.zxid),
     timestamp: last === undefined ? -1 : Math.floor(last.wall / 1000),

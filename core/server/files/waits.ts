@@ -1,4 +1,4 @@
-/** What a server says when another process has changed its files. check.ts decides; these rows only describe. */
+/** What a server says when its storage takes no writes, or is not its own. check.ts decides; these rows only describe. */
 import { printable } from "../../base/printable.ts";
 import type { ServerDescription } from "../../config.ts";
 import { displayName } from "../../storage/files.ts";
@@ -9,7 +9,9 @@ import type { Writability } from "./writability.ts";
 
 const STEPS = "Follow [the steps](repair.md#files-that-change-under-a-running-server) before you stop the server.";
 
-export const FILE_WAITS: Readonly<Record<"rewritingFiles" | "foreignFiles" | "filesUnwritable", WaitRow>> = {
+type FileWaitName = "rewritingFiles" | "foreignFiles" | "filesUnwritable" | "diskFull";
+
+export const FILE_WAITS: Readonly<Record<FileWaitName, WaitRow>> = {
   rewritingFiles: {
     kind: "progress",
     says: "is writing its files again",
@@ -28,6 +30,12 @@ export const FILE_WAITS: Readonly<Record<"rewritingFiles" | "foreignFiles" | "fi
     cause: "The server cannot list its directories, or the disk refuses a file that replaces a removed one.",
     wayOut: STEPS,
   },
+  diskFull: {
+    kind: "failure",
+    says: "refuses writes, because its disk is full",
+    cause: "A single server has no room for its transaction log. It still answers reads.",
+    wayOut: "[Make room](repair.md#a-full-disk). The server needs no restart.",
+  },
 };
 
 const CHANGES: Readonly<Record<Change["state"], string>> = {
@@ -42,14 +50,15 @@ export function describeChange({ name, state }: Change, description: ServerDescr
 }
 
 export function waitForStorage(storage: Writability, isMember: boolean): Waiting | undefined {
-  if (storage.writes === "taken" || storage.cause === "diskFull") return undefined;
+  if (storage.writes === "taken") return undefined;
   const name = storage.cause;
   const { kind, says } = FILE_WAITS[name];
   const command = "vivarium status zoo.cfg";
   if (storage.writes === "delayed") return { name, kind, reason: `this server ${says}`, command };
-  const reason =
-    `this server ${says}: ${printable(storage.detail)}. ` +
-    `${isMember ? "Unless the other members serve, its" : "Its"} memory may have the only copy of some writes. ` +
-    `Before you stop it, follow "Files that change under a running server" in docs/repair.md`;
-  return { name, kind, reason, command };
+  const advice =
+    name === "diskFull"
+      ? 'To make room, follow "A full disk" in docs/repair.md'
+      : `${isMember ? "Unless the other members serve, its" : "Its"} memory may have the only copy of some writes. ` +
+        `Before you stop it, follow "Files that change under a running server" in docs/repair.md`;
+  return { name, kind, reason: `this server ${says}: ${printable(storage.detail)}. ${advice}`, command };
 }

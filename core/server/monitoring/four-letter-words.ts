@@ -35,6 +35,11 @@ export function isWhitelisted(word: Word, { fourLetterWords, readOnlyModeEnabled
   return word === "isro" && readOnlyModeEnabled;
 }
 
+/** What `isro` reports. */
+export function isReadOnly({ mode, refusesWrites }: ServerStatus): boolean {
+  return mode === "read-only" || refusesWrites === true;
+}
+
 /** The answer to `srvr why`. */
 function troubleOf({ waiting, refused, config }: WordSource): string {
   const lines =
@@ -63,7 +68,7 @@ export function answerWord(
     case "ruok":
       return "imok";
     case "isro":
-      return source.state === undefined ? "null" : source.mode === "read-only" ? "ro" : "rw";
+      return source.state === undefined ? "null" : isReadOnly(source) ? "ro" : "rw";
     case "gtmk":
       return String(source.trace.mask);
     case "stmk":

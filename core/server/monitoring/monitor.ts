@@ -32,6 +32,8 @@ export interface ServerFacts {
   readonly refused?: string | undefined;
   /** Another process has changed files that a restart needs, and they are not repaired yet. */
   readonly lacksFiles?: boolean;
+  /** @internal A single server answers reads only, because of its storage. Its mode stays `standalone`. */
+  readonly refusesWrites?: boolean;
   /** Set on an ensemble member. */
   readonly acceptedEpoch?: number | undefined;
   readonly servingSince?: Millis | undefined;
