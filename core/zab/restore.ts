@@ -66,6 +66,10 @@ export class Restore {
     this.#config = config;
   }
 
+  /** @internal A request has not been answered yet. */
+  get isRequested(): boolean {
+    return this.#state !== undefined;
+  }
   /** The server is to ask its leader now, and to call {@link asked} or {@link end}. */
   get isNew(): boolean {
     return this.#state?.phase === "new";

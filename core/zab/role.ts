@@ -143,6 +143,9 @@ export interface Role {
   /** @internal The history is being replaced, so the tree may differ from the files. */
   readonly isInstalling: boolean;
 
+  /** @internal The log was suspended while this role served, and is no longer. */
+  onLogResumed(cx: Context): void;
+
   /** Ends the role as soon as its disk work allows. */
   abort(cx: Context, reason: string): void;
 

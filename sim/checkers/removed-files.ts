@@ -29,6 +29,8 @@ export class RemovedFiles implements Checker {
   /** A fault has delayed these servers, so their time limit begins when all faults heal. */
   readonly #delayed = new Set<string>();
   readonly #suspendedAt = new Map<string, Micros>();
+  /** Suspended members that still have their role. They apply what the others commit, and say who leads. */
+  readonly #paused = new Set<string>();
   readonly #wasInRepair = new Set<string>();
   /** Their repair may have failed. A single server then applies the txns in its log, and answers none of them. */
   readonly #obstructed = new Set<string>();
@@ -56,7 +58,7 @@ export class RemovedFiles implements Checker {
     if (verb === "inspect") this.#unseenSince.delete(host);
   }
 
-  onMark(host: string, mark: ServerMark): void {
+  onMark(host: string, mark: ServerMark, phase?: string): void {
     if (mark === "filesChecked") this.premises++;
     if (mark === "filesRewritten") {
       if (this.#disks.isInRepair(host) && !this.#wasInRepair.has(host) && !this.#disks.mayBeDamaged(host))
@@ -67,6 +69,7 @@ export class RemovedFiles implements Checker {
     if (!this.#disks.removals.open.has(host))
       this.#report("F8", finding`${{ server: host }} reports lost files, but none was removed since its last check`);
     if (this.#disks.isInRepair(host)) this.#wasInRepair.add(host);
+    if (phase === "paused") this.#paused.add(host);
     this.#suspendedAt.set(host, this.#world().now);
   }
 
@@ -74,6 +77,7 @@ export class RemovedFiles implements Checker {
   watchVotes(): void {
     const world = this.#world();
     new PacketLog(["election"], (from, _to, packet) => {
+      if (this.#paused.has(from)) return;
       // The event that suspends a server may have sent a vote first.
       if (VOTE.test(packet) && this.#suspendedAt.get(from) !== world.now) this.#forbid(from, "votes");
     }).listen(world.network);
@@ -84,10 +88,15 @@ export class RemovedFiles implements Checker {
   }
 
   onApplied(host: string): void {
-    if (!this.#obstructed.has(host)) this.#forbid(host, "applies a txn");
+    if (!this.#obstructed.has(host) && !this.#paused.has(host)) this.#forbid(host, "applies a txn");
+  }
+
+  onPromised(host: string): void {
+    if (this.#paused.has(host)) this.#forbid(host, "accepts an epoch");
   }
 
   onRole(host: string, role: RoleName): void {
+    if (this.#paused.delete(host)) this.#suspendedAt.set(host, this.#world().now);
     if (role !== "looking") this.#forbid(host, "takes a role");
   }
 
@@ -98,6 +107,7 @@ export class RemovedFiles implements Checker {
   }
 
   #onResumed(host: string): void {
+    this.#paused.delete(host);
     this.#obstructed.delete(host);
     this.#wasInRepair.delete(host);
     this.#suspendedAt.delete(host);

@@ -76,7 +76,7 @@ export class SyncDelay {
     backlog.syncs = this.#servers.world.host(name).pending.logSyncs;
   }
 
-  /** A member drops the txns of a suspended log. A single server goes on to sync them. */
+  /** A member without a role drops the txns of a suspended log. Any other server goes on to sync them. */
   #onResumed(name: string): void {
     const isDropped = this.#withoutRole.has(name) || this.#backlogs.get(name)?.mayBeLost === true;
     this.#onDurable(name, isDropped ? Infinity : -1);

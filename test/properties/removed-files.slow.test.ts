@@ -14,16 +14,20 @@ const settings = fc.record({
   txnLogSizeLimit: fc.constantFrom(0, 0, 2000),
 });
 /** Each file goes with a chance of so many eighths. With 9 the directories go too. */
-const removal = fc.record({
-  after: fc.nat(1200),
-  eighths: fc.constantFrom(1, 2, 4, 6, 8, 9, 9),
-  from: fc.oneof(fc.constant([0, 1, 2]), fc.subarray([0, 1, 2], { minLength: 1 })),
-});
+const removalOf = (eighths, spares) =>
+  fc.record({
+    after: fc.nat(1200),
+    eighths: fc.constantFrom(...eighths),
+    spares: fc.constant(spares),
+    from: fc.oneof(fc.constant([0, 1, 2]), fc.subarray([0, 1, 2], { minLength: 1 })),
+  });
+const smallRemoval = removalOf([2, 4, 8], /\/(log|snapshot)\./);
+const removal = fc.oneof({ arbitrary: removalOf([1, 2, 4, 6, 8, 9, 9], undefined), weight: 2 }, smallRemoval);
 
-function strike(world, prng, { after, eighths, from }) {
+function strike(world, prng, { after, eighths, from, spares = undefined }) {
   world.pass(after);
   for (const host of new Set(from.map((i) => world.hosts[i % world.hosts.length])))
-    world.remove(host, eighths > 8 ? undefined : () => prng.chance(eighths, 8));
+    world.remove(host, eighths > 8 ? undefined : (name) => !spares?.test(name) && prng.chance(eighths, 8));
 }
 
 describe.each([1, 3])("another process removes any files of %i running servers", (servers) => {
@@ -87,9 +91,37 @@ describe.each([1, 3])("another process removes any files of %i running servers",
       world.pass(1100);
       world.untilServing();
     });
-    fc.assert(property, { ...RUNS, numRuns: sized(40, 1000) });
+    fc.assert(property, { ...RUNS, numRuns: sized(60, 1000) });
     expect(Math.min(seen.whole, seen.damaged)).toBeGreaterThan(50);
   });
+});
+
+test("members that lose only small files keep their roles and their clients", () => {
+  const property = fc.property(settings, fc.array(smallRemoval, { minLength: 1, maxLength: 3 }), (given, all) => {
+    const [world, prng] = [new BusyServers({ ...given, servers: 3 }), new Prng(given.seed)];
+    world.roleChanges = 0;
+    for (const one of all) strike(world, prng, one);
+    world.pass(1100);
+    world.untilServing();
+    const count = world.acknowledged.length;
+    world.until(() => world.acknowledged.length > count + 5);
+    expect([world.roleChanges, world.failed]).toEqual([0, []]);
+    world.expectRestart();
+  });
+  fc.assert(property, RUNS);
+});
+
+test("members that lose more files while they write their small ones lose no write", () => {
+  const property = fc.property(settings, removal, fc.nat(100), (given, second, after) => {
+    const world = new BusyServers({ ...given, servers: 3 });
+    for (const host of world.hosts) world.remove(host, (name) => name.endsWith("Epoch"));
+    world.until(() => world.paused.size > 0);
+    strike(world, new Prng(given.seed), { ...second, after });
+    world.pass(1100);
+    world.untilServing();
+    world.expectRestart();
+  });
+  fc.assert(property, RUNS);
 });
 
 test("a second removal, during the election that follows a leader's repair, halts no member", () => {

@@ -15,6 +15,9 @@ export class BusyServers {
   readonly failed: string[] = [];
   /** The servers between noticing a loss and repairing it. */
   readonly suspended = new Set<string>();
+  /** Those of them that have kept their role. */
+  readonly paused = new Set<string>();
+  roleChanges = 0;
   readonly errors: string[] = [];
   readonly problems: string[] = [];
   isWriting = true;
@@ -22,7 +25,13 @@ export class BusyServers {
   constructor({ servers, seed = 1, oneVolume = true, snapCount = 100_000, txnLogSizeLimit = 0 }) {
     const promise = (host) => void (this.suspended.has(host) && this.problems.push(`${host} acts while suspended`));
     const listener = {
-      onMark: (host, mark) => {
+      onRole: (host) => {
+        this.roleChanges++;
+        this.paused.delete(host);
+      },
+      onMark: (host, mark, phase) => {
+        if (mark === "filesLost" && phase === "paused") this.paused.add(host);
+        if (mark === "filesRewritten") this.paused.delete(host);
         if (mark === "filesLost") this.suspended.add(host);
         if (mark === "filesRewritten") this.suspended.delete(host);
       },
@@ -32,7 +41,8 @@ export class BusyServers {
       },
       onLog: (_host, level, message, fields) => void (level === "error" && this.errors.push(fields.change ?? message)),
       onAcknowledged: promise,
-      onCommitted: promise,
+      // The others commit without a paused member.
+      onCommitted: (host) => this.paused.has(host) || promise(host),
       onElected: promise,
     };
     this.ensemble = new Ensemble({

@@ -1,7 +1,7 @@
 /**
- * Checks, while the server runs, that a restart would find its files. After a loss it suspends the server, which then
- * neither acknowledges nor votes, and has the files written again from memory. If that is unsafe or fails, the server
- * stays suspended, and each later check tries again. docs/internals/recovery.md has the safety argument.
+ * Checks, while the server runs, that a restart would find its files. After a loss it suspends the log, so that the
+ * server acknowledges nothing, and has the files written again from memory. If that is unsafe or fails, the log stays
+ * suspended, and each later check tries again. phase.ts has the phases, and docs/internals/recovery.md the safety argument.
  */
 import type { Context, FileName, Millis } from "../../actor.ts";
 import { EXIT_DATA_DIRECTORY, EXIT_OK } from "../../exit-codes.ts";
@@ -9,9 +9,9 @@ import { invariant } from "../../invariant.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
 import { attempt, StorageError } from "../../storage/disk-runner.ts";
 import type { Assessment } from "../../storage/lost-files/assessment.ts";
-import { isHostFile } from "../../storage/lost-files/assessment.ts";
-import type { Memory } from "../../storage/lost-files/rewrite.ts";
-import { rewriteLost } from "../../storage/lost-files/rewrite.ts";
+import { isHostFile, isSmallFile } from "../../storage/lost-files/assessment.ts";
+import type { Memory, SmallFiles } from "../../storage/lost-files/rewrite.ts";
+import { rewriteLost, rewriteSmall } from "../../storage/lost-files/rewrite.ts";
 import type { Audit } from "../../verify.ts";
 import type { ServerParts } from "../server-parts.ts";
 import type { InspectedServer } from "./inspector.ts";
@@ -33,7 +33,9 @@ const FAILURES_MAX = 3;
 
 /** What the check needs of a single server or a member. */
 export interface CheckedServer extends InspectedServer {
-  /** The log passes no txn on any more. A member leaves its role or its election. */
+  /** Undefined unless this is a member that may write its small files without leaving its role. */
+  smallFilesInRole?(): SmallFiles | undefined;
+  /** The server has to come to rest. A member leaves its role or its election. */
   onSuspended(cx: Context): void;
   /** Undefined until the server's own disk work has ended. */
   memory(cx: Context): Memory | undefined;
@@ -86,9 +88,11 @@ export class FileCheck {
     this.#phase = next;
     if (before === "complete") {
       this.#server.log()!.suspend();
-      cx.facts.mark?.("filesLost");
+      cx.facts.mark?.("filesLost", next.kind);
     }
     switch (next.kind) {
+      case "paused":
+        return;
       case "rewriting":
         return this.#server.onSuspended(cx);
       case "obstructed":
@@ -150,8 +154,14 @@ export class FileCheck {
 
   *#check(io: DiskIo): DiskJob {
     if (this.#phase.kind === "complete") yield* this.#lookForLoss(io, this.#phase);
-    const { phase } = this;
-    if (phase.kind !== "complete") yield* repeatWhileRemoved(io, () => this.#repair(io, phase.lost));
+    if (this.#phase.kind === "complete") return;
+    const { kind, lost } = this.#phase;
+    if (kind === "paused") {
+      const error = yield* attempt(repeatWhileRemoved(io, () => this.#repairInRole(io, lost)));
+      if (!(error instanceof StorageError)) return;
+      this.#enter(io.cx, { kind: "rewriting", lost });
+    }
+    yield* repeatWhileRemoved(io, () => this.#repair(io, lost));
   }
 
   *#lookForLoss(io: DiskIo, phase: Complete): DiskJob {
@@ -166,9 +176,24 @@ export class FileCheck {
         const error = yield* attempt(this.#inspector.tidy(io, found));
         if (!(error instanceof StorageError)) return;
         if (!this.#isExiting || found.losses.length === 0) throw error;
-      }
+      } else if (lacksOnlySmallFiles(found) && this.#server.smallFilesInRole?.() !== undefined)
+        return this.#enter(io.cx, { kind: "paused", lost: new Set() });
     }
     this.#enter(io.cx, { kind: "rewriting", lost: new Set() });
+  }
+
+  /** Throws if the member has to leave its role after all. */
+  *#repairInRole(io: DiskIo, lost: Set<FileName>): DiskJob {
+    const log = this.#server.log()!;
+    while (!log.isAtRest) yield* io.sleep(REST_POLL);
+    const found = yield* this.#inspector.inspect(io);
+    const smallFiles = this.#server.smallFilesInRole!();
+    if (smallFiles === undefined || log.missingFile !== undefined || !lacksOnlySmallFiles(found))
+      throw new StorageError("the repair needs a member at rest");
+    for (const { name } of found.losses) lost.add(name as FileName);
+    yield* io.must(io.cx.reclaim!());
+    yield* rewriteSmall(io, this.#parts.config, log.writtenZxid, smallFiles, lost);
+    yield* this.#expectComplete(io);
   }
 
   *#repair(io: DiskIo, lost: Set<FileName>): DiskJob {
@@ -189,7 +214,11 @@ export class FileCheck {
     if (memory.history === undefined && !this.#server.isDamaged())
       throw new StorageError("files were removed while the history was being replaced");
     this.#inspector.skipped = [];
-    const [again] = (yield* recheck()).losses;
+    yield* this.#expectComplete(io);
+  }
+
+  *#expectComplete(io: DiskIo): DiskJob {
+    const [again] = (yield* this.#inspectForWriting(io)).losses;
     if (again !== undefined) throw new StorageError(describeChange(again, this.#parts.config.description), "missing");
   }
 
@@ -236,6 +265,10 @@ function* repeatWhileRemoved(io: DiskIo, repair: () => DiskJob): DiskJob {
     if (!(error instanceof StorageError)) return;
     if (error.code !== "missing" || --left === 0) throw error;
   }
+}
+
+function lacksOnlySmallFiles({ losses, conflicts }: Assessment): boolean {
+  return conflicts.length === 0 && losses.every(({ name }) => isSmallFile(name));
 }
 
 function needsSuspension({ losses, conflicts }: Assessment): boolean {

@@ -13,7 +13,9 @@ export interface Complete {
 
 /** The host forgets a removed file at `reclaim`, so `lost` keeps its name until all files are written. */
 export type Incomplete =
-  /** The first attempt at a repair is in progress. A member has no role. */
+  /** Only small files are lost, and a serving member writes them again in its role. */
+  | { readonly kind: "paused"; readonly lost: Set<FileName> }
+  /** The first attempt to write any kind of file again is in progress. A member leaves its role for it. */
   | { readonly kind: "rewriting"; readonly lost: Set<FileName> }
   /** An attempt has failed, and each later check makes another. */
   | { readonly kind: "obstructed"; readonly lost: Set<FileName>; readonly obstacle: Obstacle };
@@ -26,7 +28,8 @@ export interface Obstacle {
 }
 
 export const TRANSITIONS: Readonly<Record<FilePhase["kind"], readonly FilePhase["kind"][]>> = {
-  complete: ["rewriting"],
+  complete: ["paused", "rewriting"],
+  paused: ["complete", "rewriting"],
   rewriting: ["complete", "obstructed"],
   obstructed: ["complete", "obstructed"],
 };

@@ -53,9 +53,10 @@ export class PeerElectionHost implements ElectionHost {
   // Other members' notifications
 
   screen(cx: Context, from: number, n: Notification): Screened {
-    const { rejoin, loss, files } = this.#life;
+    const { rejoin, loss, files, isServing } = this.#life;
     // A report could cause a write. The others repeat theirs when this member looks for a leader again.
-    if (files.isSuspended) return "ignored";
+    // One that keeps its role needs their reports now, and writes only its list of joined voters for them.
+    if (files.isSuspended && !isServing) return "ignored";
     const screened = rejoin.screen(cx, from, n);
     loss.onHeard(cx);
     return screened;

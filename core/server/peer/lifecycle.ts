@@ -33,7 +33,7 @@ import { FileCheck } from "../files/check.ts";
 import type { Membership } from "../membership.ts";
 import { configIn } from "../membership.ts";
 import { sharesAddress } from "../own-members.ts";
-import { memoryOf } from "./memory.ts";
+import { isAboutToChange, memoryOf, smallFilesOf } from "./memory.ts";
 import type { InRole, Next, Phase, Settling } from "./phase.ts";
 import { TRANSITIONS } from "./phase.ts";
 import { Rejoin } from "../data-loss/rejoin.ts";
@@ -88,10 +88,13 @@ export class PeerLifecycle {
     this.files = new FileCheck(parts, {
       log: () => this.database?.log,
       isDamaged: () => parts.repair.isNeeded,
+      smallFilesInRole: () =>
+        this.isServing && !isAboutToChange(parts) ? smallFilesOf(parts, this.rejoin.joined) : undefined,
       onSuspended: (cx) => this.#onFilesLost(cx),
       memory: (cx) => this.#memory(cx),
       onChecked: (cx, hasResumed) => {
         if (hasResumed) this.backoff.reset();
+        if (hasResumed) this.role?.onLogResumed(cx);
         if (this.phase.kind === "settling") this.#settle(cx, this.phase);
       },
     });

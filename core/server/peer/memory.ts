@@ -1,13 +1,14 @@
-/** What a member between two roles can write again, after another process has removed its files. */
+/** What a member can write again, after another process has removed its files. */
 import { LINEAGE_FILE } from "../../storage/files.ts";
-import type { Memory } from "../../storage/lost-files/rewrite.ts";
+import type { Memory, SmallFiles } from "../../storage/lost-files/rewrite.ts";
 import type { Database } from "../database.ts";
 import type { JoinedMembers } from "../joined-members.ts";
 import type { PeerParts } from "./parts.ts";
 import type { Settling } from "./phase.ts";
 
+/** For a member between two roles. */
 export function memoryOf(
-  { epochs, lineage, membership, repair }: PeerParts,
+  parts: PeerParts,
   { tree, sessions, committedLog, isFuzzy, log }: Database,
   joined: JoinedMembers,
   settling: Settling,
@@ -15,11 +16,20 @@ export function memoryOf(
   const unapplied = settling.unapplied.map(({ request, payload }) => ({ zxid: request.zxid, payload }));
   const history = { tree, sessions: sessions.committed(), applied: committedLog.max, isFuzzy, unapplied, log };
   return {
-    history: repair.isNeeded || settling.wasInstalling ? undefined : history,
-    *writeSmallFiles(io, lost) {
-      yield* epochs.rewrite(io, lost);
-      if (lost.has(LINEAGE_FILE)) yield* lineage.write(io);
-      for (const writer of [joined.file, membership.ownFile]) yield* writer.rewrite(io, lost);
-    },
+    history: parts.repair.isNeeded || settling.wasInstalling ? undefined : history,
+    writeSmallFiles: smallFilesOf(parts, joined),
   };
+}
+
+export function smallFilesOf({ epochs, lineage, membership }: PeerParts, joined: JoinedMembers): SmallFiles {
+  return function* (io, lost) {
+    yield* epochs.rewrite(io, lost);
+    if (lost.has(LINEAGE_FILE)) yield* lineage.write(io);
+    for (const writer of [joined.file, membership.ownFile]) yield* writer.rewrite(io, lost);
+  };
+}
+
+/** Whether a serving member has a reconfig, a restore or the write of an epoch in progress. Each may end its role. */
+export function isAboutToChange({ epochs, membership, restore, view }: PeerParts): boolean {
+  return view.pending || membership.isWriting || restore.isRequested || epochs.isWriting;
 }

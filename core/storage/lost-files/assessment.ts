@@ -6,7 +6,7 @@ import type { StorageError } from "../disk-runner.ts";
 import { EPOCH_FILES } from "../epochs.ts";
 import { baseNameOf, LINEAGE_FILE, logsFrom, logsIn, REWRITE_NOTE, snapshotsIn } from "../files.ts";
 import { marksIn } from "../history-marks.ts";
-import { isHistoryFile } from "./ledger.ts";
+import { isHistoryFile, isRecorded } from "./ledger.ts";
 
 export interface Needs {
   /** A single server reads no epochs, and none of a member's other small files. */
@@ -33,7 +33,7 @@ export interface Assessment {
   readonly losses: readonly Change[];
   /** Signs of an operator's restore, another server or an unmounted volume. While there is one, nothing is written. */
   readonly conflicts: readonly Change[];
-  /** Other files that no restart reads, such as an old snapshot that was compressed. Beside a loss they are conflicts. */
+  /** Other files that no restart reads, such as an old snapshot that was compressed. Beside a loss they can be conflicts. */
   readonly suspects: readonly Change[];
 }
 
@@ -56,12 +56,14 @@ export function assess({ files, directories }: Inspection, needs: Needs): Assess
       (needed.has(name) ? conflicts : suspects).push({ name, state });
     else if (needed.has(name)) losses.push({ name, state });
   }
-  // Only the lock of another server makes it unsafe to take a lost lock again.
-  const isHistoryAffected = conflicts.length > 0 || losses.some(({ name }) => !isHostFile(name));
-  const relevant = suspects.filter(({ name }) =>
-    isHostFile(name) ? losses.length > 0 : isHistoryAffected && !needs.isFamiliar(name),
-  );
-  return { losses, conflicts: [...conflicts, ...relevant], suspects };
+  const forbidsRepair = ({ name }: Change): boolean => {
+    // Only the lock of another server makes it unsafe to take a lost lock again.
+    if (isHostFile(name)) return losses.length > 0;
+    // A restore also removes or replaces a snapshot or a log.
+    const isUnrelated = isHistoryFile(name) ? isSmallFile : isHostFile;
+    return !needs.isFamiliar(name) && (conflicts.length > 0 || !losses.every((loss) => isUnrelated(loss.name)));
+  };
+  return { losses, conflicts: [...conflicts, ...suspects.filter(forbidsRepair)], suspects };
 }
 
 /** Whether a write has failed for a cause that the next check repairs. A halt would discard the copy in memory. */
@@ -72,6 +74,11 @@ export function isRemoval(error: StorageError | undefined, { description }: Serv
 /** A file beside `version-2`, such as the lock. Only the host can write it. */
 export function isHostFile(name: string): boolean {
   return name.split("/")[1] !== "version-2";
+}
+
+/** Neither a snapshot, a log nor a directory, so it can be written without the tree. */
+export function isSmallFile(name: string): boolean {
+  return isHostFile(name) || (isRecorded(name) && !isHistoryFile(name));
 }
 
 /** For the functions that read listings. */

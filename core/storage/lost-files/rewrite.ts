@@ -31,9 +31,11 @@ const TEMPORARY_LOG: FileName = fileIn(LOG_DIRECTORY, "txns.tmp");
 export interface Memory {
   /** Undefined if the tree is not the member's history: it is damaged, or stops in the middle of a TRUNC or SNAP. */
   readonly history: HistoryInMemory | undefined;
-  /** Writes those of a member's small files that are `lost`. */
-  readonly writeSmallFiles?: (io: DiskIo, lost: ReadonlySet<FileName>) => DiskJob;
+  readonly writeSmallFiles?: SmallFiles;
 }
+
+/** Writes those of a member's epochs, lineage and lists of members that are `lost`. */
+export type SmallFiles = (io: DiskIo, lost: ReadonlySet<FileName>) => DiskJob;
 
 interface HistoryInMemory {
   readonly tree: DataTree;
@@ -55,16 +57,28 @@ export function* rewriteLost(
   lost: ReadonlySet<FileName>,
   recheck: () => DiskJob<unknown>,
 ): DiskJob {
-  const lacksEpoch = EPOCH_FILES.some((file) => lost.has(file));
-  if (lacksEpoch || (history === undefined && lost.size > 0)) yield* writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED);
-  if (history !== undefined && config.forceSync !== false)
-    yield* replaceMarks(io, config, history.log.writtenZxid, lost);
-  if (writeSmallFiles !== undefined) yield* writeSmallFiles(io, lost);
-  if (history === undefined) return;
-  if (lacksEpoch) yield* markRepaired(io);
-  if (![...lost].some(isHistoryFile)) return;
+  yield* rewriteSmall(io, config, history?.log.writtenZxid, writeSmallFiles, lost);
+  if (history === undefined || ![...lost].some(isHistoryFile)) return;
   yield* writeTree(io, config, history, recheck);
   yield* writeUnapplied(io, history, lost);
+}
+
+/**
+ * The first part of {@link rewriteLost}. It does not read the tree, so a member may apply txns meanwhile. `last` is the
+ * last txn of the suspended log. Without one there is no history in memory, and the note of a repair stays.
+ */
+export function* rewriteSmall(
+  io: DiskIo,
+  config: ServerConfig,
+  last: Zxid | undefined,
+  writeSmallFiles: SmallFiles | undefined,
+  lost: ReadonlySet<FileName>,
+): DiskJob {
+  const lacksEpoch = EPOCH_FILES.some((file) => lost.has(file));
+  if (lacksEpoch || (last === undefined && lost.size > 0)) yield* writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED);
+  if (last !== undefined && config.forceSync !== false) yield* replaceMarks(io, config, last, lost);
+  if (writeSmallFiles !== undefined) yield* writeSmallFiles(io, lost);
+  if (last !== undefined && lacksEpoch) yield* markRepaired(io);
 }
 
 /**

@@ -309,6 +309,9 @@ export class Broadcast implements TxnSink, LogSink {
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): boolean {
     return this.#log.onDiskDone(cx, op, outcome);
   }
+  onLogResumed(cx: Context): void {
+    this.#log.onResumed(cx);
+  }
 
   /** Returns the proposals that were not committed. They stay in the log, and the next leader commits or truncates them. */
   stop(): readonly Proposal[] {

@@ -181,6 +181,10 @@ export class Leader implements Role, LearnerEvents {
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): boolean {
     return this.#broadcast?.onDiskDone(cx, op, outcome) ?? false;
   }
+  /** @internal */
+  onLogResumed(cx: Context): void {
+    this.#broadcast!.onLogResumed(cx);
+  }
 
   deadline(): Millis {
     const install = this.install?.job.wakeAt ?? Infinity;
@@ -263,9 +267,10 @@ export class Leader implements Role, LearnerEvents {
    * down.
    */
   #stepDownFor(cx: Context, id: number, accepted: number): void {
-    this.#host.epochs.setAccepted(cx, accepted, () =>
-      this.#end(`server ${id} has promised epoch ${accepted} before`, "laterEpochAccepted"),
-    );
+    const end = (): void => this.#end(`server ${id} has promised epoch ${accepted} before`, "laterEpochAccepted");
+    // The check of the files may be writing the epochs. The next leader hears of that one from the voter itself.
+    if (this.#host.log.isSuspended) end();
+    else this.#host.epochs.setAccepted(cx, accepted, end);
   }
 
   #considerEpoch(cx: Context): void {

@@ -203,6 +203,10 @@ export class Learner implements Role {
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): boolean {
     return this.#log.onDiskDone(cx, op, outcome);
   }
+  /** @internal */
+  onLogResumed(cx: Context): void {
+    this.#log.onResumed(cx);
+  }
 
   deadline(): Millis {
     return Math.min(this.#link.deadline(), this.#receiver.install?.job.wakeAt ?? Infinity, this.#log.deadline());

@@ -262,6 +262,10 @@ export class LearnerLog implements LogSink {
     this.#considerBacklog(cx);
     return true;
   }
+  onResumed(cx: Context): void {
+    this.#logAndSync.onResumed(cx);
+    this.#considerBacklog(cx);
+  }
 
   /** Returns the txns that were logged and not committed. Held txns were never acknowledged, so they may be dropped. */
   stop(): readonly Proposal[] {
