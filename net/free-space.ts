@@ -3,6 +3,7 @@ import { statfs } from "node:fs/promises";
 import path from "node:path";
 import type { ServerDescription } from "../core/config.ts";
 import { backgroundGauge } from "./background-gauge.ts";
+import { inTurn } from "./host/in-turn.ts";
 
 export interface Space {
   /** The bytes that this process may still write. */
@@ -24,9 +25,10 @@ export async function spaceOf(directory: string): Promise<Space> {
 }
 
 export function volumesGauge(dataDir: string, dataLogDir: string): NonNullable<ServerDescription["volumes"]> {
+  const measure = (root: string): Promise<Space> => inTurn(root, () => spaceOf(path.join(root, "version-2")));
   return backgroundGauge(MEASURE_INTERVAL_MS, async () => ({
-    snapshot: await spaceOf(path.join(dataDir, "version-2")),
-    log: await spaceOf(path.join(dataLogDir, "version-2")),
+    snapshot: await measure(dataDir),
+    log: await measure(dataLogDir),
   }));
 }
 

@@ -3,6 +3,7 @@ import { readdir, stat } from "node:fs/promises";
 import path from "node:path";
 import { KEPT_PREFIX } from "../../core/storage/kept-files.ts";
 import { backgroundGauge } from "../background-gauge.ts";
+import { inTurn } from "../host/in-turn.ts";
 
 /** Beside `version-2`. No purge removes these. */
 const PERMANENT = /^(set-aside\.-?\d+|before-restore\.[0-9a-f]+|abandoned-restore\.[0-9a-f]+)$/;
@@ -20,8 +21,10 @@ export interface Kept {
 export async function findKept(dataDir: string, dataLogDir: string): Promise<Kept[]> {
   const found = new Map<string, Kept>();
   const seen = new Set<string>();
+  const namesIn = async (directory: string): Promise<string[]> =>
+    (await inTurn(dataDir, () => readdir(directory)).catch(unlessMissing))?.sort() ?? [];
   const add = async (name: string, isPermanent: boolean, file: string): Promise<void> => {
-    const stats = await stat(file).catch(unlessMissing);
+    const stats = await inTurn(dataDir, () => stat(file)).catch(unlessMissing);
     if (stats?.isDirectory() === true) {
       for (const child of await namesIn(file)) await add(name, isPermanent, path.join(file, child));
       return;
@@ -48,10 +51,6 @@ export function keptBytesGauge(dataDir: string, dataLogDir: string): () => numbe
   return backgroundGauge(MEASURE_INTERVAL_MS, async () =>
     (await findKept(dataDir, dataLogDir)).reduce((sum, one) => sum + one.bytes, 0),
   );
-}
-
-async function namesIn(directory: string): Promise<string[]> {
-  return (await readdir(directory).catch(unlessMissing))?.sort() ?? [];
 }
 
 function unlessMissing(error: NodeJS.ErrnoException): undefined {

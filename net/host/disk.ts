@@ -14,6 +14,7 @@ import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
+import { SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
 import { isWindows } from "../platform.ts";
 import {
   closeFile,
@@ -26,6 +27,7 @@ import {
   writeAll,
 } from "./disk-calls.ts";
 import { DirectAppender } from "./disk-direct.ts";
+import { inTurn } from "./in-turn.ts";
 import type { Inventory } from "./inventory.ts";
 
 export interface Volumes {
@@ -197,9 +199,14 @@ export class Disk {
 
   list(op: DiskOp, directory: DirectoryName): void {
     this.#exclusively(this.#busyIn(directory), (finish) => {
-      listDirectory(this.#path(directory), (error, files) => {
-        finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
-      });
+      const list = (endTurn: () => void): void =>
+        listDirectory(this.#path(directory), (error, files) => {
+          endTurn();
+          finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
+        });
+      // Each `dirs` of a monitor lists the snapshots.
+      if (directory === SNAPSHOT_DIRECTORY) void inTurn(this.#volumes.data, () => new Promise<void>(list));
+      else list(() => {});
     });
   }
 

@@ -11,6 +11,7 @@ import { FileLedger, isHistoryFile, isRecorded } from "../../core/storage/lost-f
 import { LOCK_FILE, makeDirectories } from "../directories.ts";
 import type { FileStat } from "./file-identity.ts";
 import { FileIdentities } from "./file-identity.ts";
+import { inTurn } from "./in-turn.ts";
 import type { Expected } from "./overwrites.ts";
 import { isOverwritten, textOf, withEnd } from "./overwrites.ts";
 
@@ -171,7 +172,7 @@ export class Inventory {
   async #stateOf(file: FileName, seen: Seen, endOf?: (log: FileName) => number): Promise<State> {
     const identities = this.#identitiesOf(file);
     const before = seen.stat;
-    const now = await statOrNothing(this.#path(file));
+    const now = await this.#stat(file);
     if (now === undefined) return "removed";
     if (seen.isOverwritten === true) return "replaced";
     identities.observe(now);
@@ -194,7 +195,7 @@ export class Inventory {
     const due = recent.filter(([, { ends }]) => this.#probesLeft > 0 || ends?.at(-1) !== ends?.at(-2));
     if (this.#probesLeft > 0) this.#probesLeft--;
     for (const [file, seen] of due) {
-      if (states.get(file) !== "intact" || !(await isOverwritten(this.#path(file), seen))) continue;
+      if (states.get(file) !== "intact" || !(await this.#call(file, (at) => isOverwritten(at, seen)))) continue;
       seen.isOverwritten = !this.#changed.has(file);
       states.set(file, "replaced");
     }
@@ -202,7 +203,7 @@ export class Inventory {
 
   /** Undefined if nothing suggests a change, and a listing would be long or cannot get a descriptor. */
   async #listIfChanged(isIntact: boolean): Promise<Set<FileName> | undefined> {
-    const stats = await Promise.all(DIRECTORIES.map((directory) => statOrNothing(this.#path(directory))));
+    const stats = await Promise.all(DIRECTORIES.map((directory) => this.#stat(directory)));
     const times = stats.map((stat) => stat?.ctimeNs).join();
     // Two changes can get the same time, so it takes a second listing to confirm one.
     const isConfirmed = times === this.#listed?.times;
@@ -222,7 +223,7 @@ export class Inventory {
   async #inspectDirectory(directory: DirectoryName): Promise<Inspection["directories"]> {
     const own = this.#path(directory);
     for (let at = own; ; at = path.dirname(at)) {
-      const stat = await statOrNothing(at);
+      const stat = await this.#call(directory, () => statOrNothing(at));
       if (stat === undefined && at !== path.dirname(at)) continue;
       if (stat?.dev !== this.#devices.get(directory)) return [{ directory, state: "remounted" }];
       return at === own && stat!.isDirectory() ? [] : [{ directory, state: "removed" }];
@@ -248,7 +249,17 @@ export class Inventory {
   }
 
   async #list(directory: DirectoryName): Promise<string[]> {
-    return (await fs.promises.readdir(this.#path(directory)).catch(unlessGone)) ?? [];
+    return (await this.#call(directory, (at) => fs.promises.readdir(at)).catch(unlessGone)) ?? [];
+  }
+
+  #stat(name: FileName | DirectoryName): Promise<fs.BigIntStats | undefined> {
+    return this.#call(name, statOrNothing);
+  }
+
+  /** There may be thousands of logs, and if their volume stalls, so do the writes. So only dataDir takes turns. */
+  #call<T>(name: FileName | DirectoryName, call: (path: string) => Promise<T>): Promise<T> {
+    const at = this.#path(name);
+    return name.startsWith("log") ? call(at) : inTurn(this.#volumes.data, () => call(at));
   }
 
   #statNow(file: FileName | DirectoryName): FileStat | undefined {

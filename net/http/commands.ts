@@ -13,6 +13,7 @@ import { monitorValues, reportedNodeCount } from "../../core/server/monitoring/m
 import { DIGEST_VERSION } from "../../core/tree/digest.ts";
 import { isFileKey } from "../config/system-properties.ts";
 import { monotonicNow } from "../host/host.ts";
+import { inTurn } from "../host/in-turn.ts";
 import { joinAddress, splitAddress } from "../host/tcp.ts";
 import { always, privileged, serving } from "./command.ts";
 import type { Call, Command, Fields, ServingCall } from "./command.ts";
@@ -243,8 +244,8 @@ function session(link: ClientLink): Fields {
 async function sizeOf(root: string): Promise<number> {
   const directory = path.join(root, "version-2");
   let total = 0;
-  // One at a time, because the log's fsync uses the same thread pool. A file may be purged meanwhile.
-  for (const name of await fs.readdir(directory))
-    total += (await fs.stat(path.join(directory, name)).catch(() => undefined))?.size ?? 0;
+  // A file may be purged meanwhile.
+  for (const name of await inTurn(root, () => fs.readdir(directory)))
+    total += (await inTurn(root, () => fs.stat(path.join(directory, name))).catch(() => undefined))?.size ?? 0;
   return total;
 }
