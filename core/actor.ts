@@ -56,6 +56,8 @@ export interface FileEntry {
 export interface InspectedFile {
   readonly file: FileName;
   readonly state: "intact" | "removed" | "replaced" | "unknown";
+  /** Since the last inspection, another process has put a snapshot here with the same contents. It is intact. */
+  readonly isCopy?: boolean;
 }
 /** @internal What other processes have done to a server's files. */
 export interface Inspection {

@@ -130,6 +130,7 @@ export class Disk {
     const file = this.#file(name);
     if (file !== this.#currentLog && name.startsWith(TXN_LOG_PREFIX)) this.#setCurrentLog(file);
     if (this.#volumes.forceSync === false && file === this.#currentLog) file.isForced = false;
+    if (file !== this.#currentLog) this.#volumes.inventory?.sums.onAppended(name, bytes.subarray(start, end));
     const length = end - start;
     let step = file.steps.at(-1);
     if (step?.kind !== "write") {
@@ -190,7 +191,9 @@ export class Disk {
             if (error !== undefined) return this.#failed(op, error, finish);
             finish();
             const endOfFile = got < bytes.length || offset + got >= stat.size;
-            this.#done(op, { kind: "read", bytes: got === bytes.length ? bytes : bytes.subarray(0, got), endOfFile });
+            const read = got === bytes.length ? bytes : bytes.subarray(0, got);
+            this.#volumes.inventory?.onRead(name, stat.ctimeMs, offset, read, endOfFile);
+            this.#done(op, { kind: "read", bytes: read, endOfFile });
           });
         });
       });
@@ -218,6 +221,7 @@ export class Disk {
       const { inventory } = this.#volumes;
       for (const name of [from, to]) inventory?.onChanging(name);
       moveFile(source.path, target.path, (error) => {
+        if (!error) inventory?.sums.onRenamed(from, to);
         inventory?.onChanged(from, error ? "failed" : "removed");
         inventory?.onChanged(to, error ? "failed" : "written");
         if (error) return finish(() => this.#failed(op, error));

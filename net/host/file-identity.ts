@@ -3,6 +3,11 @@ import type { BigIntStats } from "node:fs";
 
 export type FileStat = Pick<BigIntStats, "ino" | "size" | "birthtimeNs" | "ctimeNs" | "mtimeNs">;
 
+/** Whether nothing has happened to a file between two results, not even a change of its owner. */
+export function isUntouched(before: FileStat | undefined, now: FileStat): boolean {
+  return before?.ctimeNs === now.ctimeNs && before.mtimeNs === now.mtimeNs && before.size === now.size;
+}
+
 /** One for each file system, since it learns what that one reports. */
 export class FileIdentities {
   #hasBirthTimes = false;

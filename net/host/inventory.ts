@@ -6,14 +6,17 @@ import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, FileName, InspectedFile, Inspection } from "../../core/actor.ts";
 import { EPOCH_FILES } from "../../core/storage/epochs.ts";
-import { fileIn, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
+import { fileIn, LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, snapshotsIn } from "../../core/storage/files.ts";
+import { entriesFor } from "../../core/storage/lost-files/assessment.ts";
 import { FileLedger, isHistoryFile, isRecorded } from "../../core/storage/lost-files/ledger.ts";
 import { LOCK_FILE, makeDirectories } from "../directories.ts";
 import type { FileStat } from "./file-identity.ts";
-import { FileIdentities } from "./file-identity.ts";
+import { FileIdentities, isUntouched } from "./file-identity.ts";
 import { inTurn } from "./in-turn.ts";
 import type { Expected } from "./overwrites.ts";
 import { isOverwritten, textOf, withEnd } from "./overwrites.ts";
+import { compareSnapshot } from "./snapshot-comparison.ts";
+import { SnapshotSums } from "./snapshot-sums.ts";
 
 type Volume = "data" | "log";
 type State = InspectedFile["state"];
@@ -44,6 +47,7 @@ const PROBES = 10;
 const ALWAYS_LISTED_MAX = 500;
 
 export class Inventory {
+  readonly sums: SnapshotSums = new SnapshotSums();
   readonly #volumes: Readonly<Record<Volume, string>>;
   readonly #identities = { data: new FileIdentities(), log: new FileIdentities() };
   readonly #ledger = new FileLedger<Seen>();
@@ -52,6 +56,8 @@ export class Inventory {
   /** The names whose change is in progress, and those that have changed since the last inspection began. */
   readonly #changing = new Set<FileName>();
   #changed = new Set<FileName>();
+  /** The snapshots that were found to differ, so that they are read again only after another change. */
+  readonly #different = new Map<FileName, FileStat>();
   #last: Inspection | undefined;
   #probesLeft = 0;
   /** As of the last listing. */
@@ -87,7 +93,10 @@ export class Inventory {
 
   /** A number is the size that the file has at least, now that it is cut or padded. */
   onChanged(file: FileName, result: "written" | "removed" | "failed" | number): void {
+    if (result === "removed") this.sums.forget(file);
     if (!isRecorded(file)) return;
+    if (file === REWRITE_NOTE) this.sums.onHistoryRewritten();
+    this.#different.delete(file);
     this.#changing.delete(file);
     this.#changed.add(file);
     if (result === "written") this.#record(file);
@@ -95,6 +104,14 @@ export class Inventory {
     const seen = typeof result === "number" ? this.#ledger.get(file) : undefined;
     if (seen?.stat !== undefined) seen.stat = { ...seen.stat, size: BigInt(result) };
     if (seen !== undefined) seen.ends = seen.ends?.filter((end) => end <= Number(result));
+  }
+
+  /** The actor has read from a file whose last change was at `ctimeMs`. A purge also reads files that are not its own. */
+  onRead(file: FileName, ctimeMs: number, offset: number, bytes: Uint8Array, endOfFile: boolean): void {
+    const seen = this.#ledger.get(file);
+    if (seen === undefined) return;
+    const isOwn = seen.stat === undefined || Math.abs(Number(seen.stat.ctimeNs) / 1e6 - ctimeMs) < 1;
+    if (isOwn) this.sums.onRead(file, offset, bytes, endOfFile);
   }
 
   /** Whether an existing file of this name would be another process's snapshot or log. */
@@ -130,6 +147,7 @@ export class Inventory {
     ]);
     // It has come back between the two calls, and may be another file.
     for (const [file, state] of states) if (state === "removed" && listed?.has(file)) states.set(file, "replaced");
+    const copies = await this.#adoptCopies(listed, states);
     for (const file of this.#changed) {
       listed?.delete(file);
       if (this.#ledger.has(file) || this.#changing.has(file)) states.set(file, "intact");
@@ -140,7 +158,8 @@ export class Inventory {
       : [...Array.from(states, ([file, state]) => ({ file, state })), ...this.#unknown];
     this.#unknown = own.filter(({ state }) => state === "unknown");
     if (own.some(({ state }) => state === "removed" || state === "replaced")) this.#listed = undefined;
-    return (this.#last = { kind: "inspected", files: [...own, ...hostFiles], directories: directories.flat() });
+    const files = own.map((one) => (copies.has(one.file) ? { ...one, isCopy: true } : one));
+    return (this.#last = { kind: "inspected", files: [...files, ...hostFiles], directories: directories.flat() });
   }
 
   /** Forgets the files that the last inspection missed, and returns their names. */
@@ -148,7 +167,13 @@ export class Inventory {
     const removed = this.#last!.files.flatMap(({ file, state }) =>
       state === "removed" && this.#ledger.has(file) && !this.#changed.has(file) ? [file] : [],
     );
-    for (const file of removed) this.#ledger.delete(file);
+    for (const file of removed) {
+      this.#ledger.delete(file);
+      this.#different.delete(file);
+    }
+    // A purge may have taken many old snapshots at the same time, and the last ones are remembered.
+    for (const { file } of snapshotsIn(entriesFor(removed.map((file) => ({ file })))).toReversed())
+      this.sums.onRemovedByOther(file);
     return removed;
   }
 
@@ -182,12 +207,50 @@ export class Inventory {
       if (identities.isReplaced(before, now)) return "replaced";
     }
     if (this.#changed.has(file)) return "intact";
+    // `cp` over a snapshot keeps its identity.
+    if (before !== undefined && !isUntouched(before, now) && this.sums.of(file).length > 0) {
+      this.#probesLeft = PROBES;
+      return (await this.#hasOwnContents(file)) === false ? "replaced" : "intact";
+    }
     seen.stat = now;
     if (endOf === undefined) return "intact";
     const [earlier = -1, end] = [seen.ends?.at(-1), file.startsWith("log/") ? endOf(file) : -1];
     seen.ends = withEnd(seen.ends ?? [], end);
     if (before !== undefined && now.ctimeNs !== before.ctimeNs && end === earlier) this.#probesLeft = PROBES;
     return "intact";
+  }
+
+  /** Returns the snapshots that were replaced, or have returned, with the same contents. Their `states` become intact. */
+  async #adoptCopies(listed: Iterable<FileName> | undefined, states: Map<FileName, State>): Promise<Set<FileName>> {
+    const copies = new Set<FileName>();
+    for (const file of listed ?? this.#unknown.map((one) => one.file)) {
+      const isOther = !this.#ledger.has(file) || states.get(file) === "replaced";
+      if (!isOther || (await this.#hasOwnContents(file)) !== true) continue;
+      copies.add(file);
+      states.set(file, "intact");
+    }
+    this.#unknown = this.#unknown.filter(({ file }) => !copies.has(file));
+    return copies;
+  }
+
+  /**
+   * Whether a snapshot has the bytes that the server wrote or loaded. If so, it is the server's file from now on.
+   * Undefined for other files, and if it cannot be read.
+   */
+  async #hasOwnContents(file: FileName): Promise<boolean | undefined> {
+    const sums = this.sums.of(file);
+    const now = sums.length === 0 ? undefined : await this.#stat(file).catch(() => undefined);
+    if (now === undefined || this.#changed.has(file)) return undefined;
+    if (isUntouched(this.#different.get(file), now)) return false;
+    const found = await compareSnapshot(this.#volumes.data, this.#path(file), sums).catch(() => undefined);
+    if (found === undefined || this.#changed.has(file)) return undefined;
+    if (found.match === undefined) {
+      this.#different.set(file, found.stat);
+      return false;
+    }
+    this.#ledger.set(file, { stat: found.stat });
+    this.sums.onCompared(file, found.match);
+    return true;
   }
 
   /** Reads from the logs that have grown, and from all files after a change that no write explains. */
