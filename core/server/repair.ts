@@ -98,9 +98,14 @@ export class Repair implements RoleRepair {
     this.begin(io.cx, result.message);
     io.cx.facts.mark?.("repairStarted", result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
-    const tree = emptyTree(config);
-    tree.lastProcessedZxid = ZXID_NONE;
-    return databaseOf(tree, new Map());
+    return withoutHistory(config);
+  }
+
+  /** No snapshot or log is left, so this member has no copy to offer. Returns its new database. */
+  onEmptied(): Recovered {
+    this.surviving = ZXID_ZERO;
+    this.remains = undefined;
+    return withoutHistory(this.#parts.config);
   }
 
   begin(cx: Context, damage: string): void {
@@ -148,6 +153,12 @@ export class Repair implements RoleRepair {
       then(later, result);
     });
   }
+}
+
+function withoutHistory(config: ServerConfig): Recovered {
+  const tree = emptyTree(config);
+  tree.lastProcessedZxid = ZXID_NONE;
+  return databaseOf(tree, new Map());
 }
 
 /** The last zxid that can be recovered from the files of an unfinished repair. */

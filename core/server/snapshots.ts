@@ -3,7 +3,7 @@
  * DatadirCleanupManager). One snapshot at a time: one that comes due meanwhile is skipped. A failed snapshot is logged,
  * and the next one tries again.
  */
-import type { Context, Millis } from "../actor.ts";
+import type { Context, FileName, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { formatZxid } from "../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
@@ -100,7 +100,8 @@ export class Snapshots {
     return Math.min(this.#current?.job.wakeAt ?? Infinity, this.#purgeAt);
   }
 
-  onDeadline(cx: Context): void {
+  /** A purge leaves the `foreign` files alone. */
+  onDeadline(cx: Context, foreign: readonly FileName[] = []): void {
     this.#current?.job.onDeadline(cx);
     if (cx.now < this.#purgeAt) return;
     const { config } = this.#state;
@@ -109,7 +110,7 @@ export class Snapshots {
     const purging = (this.#purging = { isAbandoned: false });
     this.#disk.run(
       cx,
-      (io) => autopurge(io, config, { isAbandoned: () => purging.isAbandoned }),
+      (io) => autopurge(io, config, { foreign, isAbandoned: () => purging.isAbandoned }),
       () => (this.#purging = undefined),
     );
   }

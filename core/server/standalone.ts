@@ -42,7 +42,7 @@ import type { ClientPort } from "./clients/port.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { DiskSpace } from "./disk-space.ts";
 import { FileCheck } from "./files/check.ts";
-import { waitForStorage } from "./files/waits.ts";
+import { waitForStorage, withRestore } from "./files/waits.ts";
 import type { Writability } from "./files/writability.ts";
 import { writability } from "./files/writability.ts";
 import { forgetMembers } from "./joined-members.ts";
@@ -90,7 +90,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     this.#parts = new ServerParts(config, bugsOf(options.mutants), this.#prng, this, () => ({
       state: this.serving ? this.state : undefined,
       mode: this.mode,
-      waiting: waitForStorage(this.#writability, false),
+      waiting: withRestore(waitForStorage(this.#writability, false), this.#files.restored, config.description),
       refusesWrites: this.refusingWrites,
       lacksFiles: this.#files.isSuspended,
     }));
@@ -214,7 +214,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     if (!this.#files.isSuspended) serving.space.onDeadline(cx);
     if (this.serving) {
       if (!this.refusingWrites) serving.role.expire(cx);
-      if (!this.#files.isSuspended) serving.role.snapshots.onDeadline(cx);
+      if (!this.#files.isSuspended) serving.role.snapshots.onDeadline(cx, this.#files.restored);
       this.#port.onDeadline(cx);
     }
     this.#port.resumeHeld(cx);

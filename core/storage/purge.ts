@@ -32,6 +32,8 @@ export interface PurgeOptions {
   readonly isAbandoned?: () => boolean;
   /** As {@link ServerConfig.keptSizeLimit}. Without it, no kept file is removed. */
   readonly keptSizeLimit?: number;
+  /** Snapshots and logs of another process. They neither count nor are removed. */
+  readonly foreign?: readonly FileName[];
 }
 
 export interface Purged {
@@ -47,7 +49,9 @@ export function* purge(io: DiskIo, retain: number, options: PurgeOptions = {}): 
     const listings = yield* io.outcomes([io.cx.list(SNAPSHOT_DIRECTORY), io.cx.list(LOG_DIRECTORY)], anyError);
     const [data = [], log = []] = listings.map(entriesOf);
     if (hasRewriteNote(data)) throw new StorageError("a repair or another change to the history is not finished");
-    const files = { snapshots: snapshotsIn(data), logs: logsIn(log) };
+    const foreign = new Set(options.foreign);
+    const isOwn = ({ file }: { readonly file: FileName }): boolean => !foreign.has(file);
+    const files = { snapshots: snapshotsIn(data).filter(isOwn), logs: logsIn(log).filter(isOwn) };
     yield* removeObsolete(io, files, retain, options, removed);
     const gone = new Set(removed);
     const left = [...files.snapshots, ...files.logs].reduce(

@@ -7,7 +7,7 @@
  * if one of the same zxid is replaced.
  */
 import { SNAPSHOT_STRETCH_BYTES } from "../limits.ts";
-import type { Context, DiskOp, FileName, Millis } from "../actor.ts";
+import type { Context, DirectoryName, DiskOp, FileName, Millis } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
 import type { SessionId } from "../base/ids.ts";
 import { counterOf } from "../base/zxid.ts";
@@ -23,7 +23,7 @@ import type { DataTree } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
-import { SNAPSHOT_DIRECTORY, snapshotFileName, temporaryNameOf } from "./files.ts";
+import { baseNameOf, fileIn, SNAPSHOT_DIRECTORY, snapshotFileName, temporaryNameOf } from "./files.ts";
 import { TERMINATOR, snapshotHeader } from "./formats.ts";
 import { SnapshotBodyWriter } from "./snapshot-body.ts";
 import { encoderFor } from "./snapshot-codecs.ts";
@@ -107,13 +107,13 @@ export class SnapshotWriter {
     return this.#orRemove(io, this.#write(io, pause, nodes));
   }
 
-  /** The second part: the file gets its name. */
-  publish(io: DiskIo): DiskJob {
+  /** The second part: the file gets its name in `directory`. */
+  publish(io: DiskIo, directory: DirectoryName = SNAPSHOT_DIRECTORY): DiskJob {
     invariant(
       this.#phase === "written" && this.isFinishing,
       "a snapshot is complete and synced before it gets its name",
     );
-    return this.#orRemove(io, this.#rename(io));
+    return this.#orRemove(io, this.#rename(io, directory));
   }
 
   *#orRemove(io: DiskIo, job: DiskJob): DiskJob {
@@ -158,9 +158,9 @@ export class SnapshotWriter {
     this.isFinishing = true;
   }
 
-  *#rename(io: DiskIo): DiskJob {
-    yield* io.must(io.cx.rename(this.#temporary, this.file));
-    yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+  *#rename(io: DiskIo, directory: DirectoryName): DiskJob {
+    yield* io.must(io.cx.rename(this.#temporary, fileIn(directory, baseNameOf(this.file))));
+    yield* io.must(io.cx.syncDirectory(directory));
   }
 
   #produce(nodes: number): void {

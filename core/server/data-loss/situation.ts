@@ -156,6 +156,17 @@ export class Situation implements WaitFacts {
     return this.present.find(({ n }) => n.state === PeerState.leading)?.n;
   }
 
+  /** The notification of a voter of any ensemble that leads, and whose epoch a quorum of the others has adopted. */
+  get servingLeader(): Notification | undefined {
+    const voters = this.connected.filter(({ id, n }) => this.view.isVoter(id) && n.state !== PeerState.looking);
+    return voters.find(({ id, n: { state, peerEpoch } }) => {
+      const supporters = voters.filter(
+        ({ n }) => n.leader === id && (n.report?.currentEpoch ?? n.peerEpoch) === peerEpoch,
+      );
+      return state === PeerState.leading && peerEpoch > 0 && this.view.containsQuorum(supporters.map((one) => one.id));
+    })?.n;
+  }
+
   /** The leader's epoch is over for this server, which waits for the next election as Apache's server does. */
   get isAhead(): boolean {
     const { leader } = this;

@@ -175,8 +175,12 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
 };
 
-/** What the election and the synchronization do with a member to which no row applies. The manual prints these too. */
+/** What the check of the files, the election and the synchronization do where no row applies. The manual prints these too. */
 export const OTHERWISE: readonly Pick<Rule, "when" | "result">[] = [
+  {
+    when: "A serving quorum refuses the member for its data, and another process removes all snapshots, logs and epoch files of the running member.",
+    result: "It saves its tree as kept files that are never purged, and is repaired.",
+  },
   {
     when: "The member's files are damaged.",
     result: "It does not vote until a leader has repaired it.",
@@ -219,6 +223,13 @@ export function decide(s: Situation, message?: Message): Decision {
     if (action) return { action, rule, wait };
   }
   return { wait };
+}
+
+/** For a running member that has lost all its snapshots, logs and epochs. Without an action it writes them again. */
+export function decideOnEmptying(s: Situation): Action | undefined {
+  const theirs = s.servingLeader?.report?.standing?.ensemble;
+  if (theirs === undefined || isWriting(s.member.state) || !refusesLeaderOf(s.member, theirs)) return undefined;
+  return { does: "giveUp", evidence: "this server was emptied while a quorum served other data" };
 }
 
 /** The state in which a member begins to carry `action` out. */

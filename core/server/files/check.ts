@@ -8,6 +8,7 @@ import { EXIT_DATA_DIRECTORY, EXIT_OK } from "../../exit-codes.ts";
 import { invariant } from "../../invariant.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
 import { attempt, StorageError } from "../../storage/disk-runner.ts";
+import { LINEAGE_FILE } from "../../storage/files.ts";
 import type { Assessment } from "../../storage/lost-files/assessment.ts";
 import { isHostFile, isSmallFile } from "../../storage/lost-files/assessment.ts";
 import type { Memory, SmallFiles } from "../../storage/lost-files/rewrite.ts";
@@ -19,7 +20,7 @@ import { Inspector } from "./inspector.ts";
 import type { Complete, FilePhase, Obstacle } from "./phase.ts";
 import { TRANSITIONS } from "./phase.ts";
 import { CheckSchedule } from "./schedule.ts";
-import { describeChange, waitForStorage } from "./waits.ts";
+import { describeChange, describeRestore, waitForStorage } from "./waits.ts";
 
 /** How often a suspended server is asked whether its own disk work has ended. */
 const REST_POLL: Millis = 2;
@@ -39,6 +40,8 @@ export interface CheckedServer extends InspectedServer {
   onSuspended(cx: Context): void;
   /** Undefined until the server's own disk work has ended. */
   memory(cx: Context): Memory | undefined;
+  /** For a member: see data-loss/emptied.ts. */
+  giveUpIfEmptied?(io: DiskIo, recheck: () => DiskJob<unknown>): DiskJob<boolean>;
   /** A check has ended. `hasResumed`: it has ended a suspension. */
   onChecked(cx: Context, hasResumed: boolean): void;
 }
@@ -61,6 +64,11 @@ export class FileCheck {
 
   get phase(): FilePhase {
     return this.#phase;
+  }
+
+  /** A backup that was unpacked under this server. No purge may remove it. */
+  get restored(): readonly FileName[] {
+    return this.#inspector.restored;
   }
 
   get isEnabled(): boolean {
@@ -126,11 +134,14 @@ export class FileCheck {
     this.requestLast();
     const phase = this.#phase;
     if (phase.kind === "obstructed" ? this.#schedule.isRequested : this.isPending) return false;
-    const failure =
+    const failures = [
       phase.kind === "obstructed"
         ? `the files may lack what a restart needs: ${phase.obstacle.detail}`
-        : this.#inspector.blocksStart;
-    cx.halt(failure === undefined ? EXIT_OK : EXIT_DATA_DIRECTORY, failure ?? "stopped");
+        : this.#inspector.blocksStart,
+      describeRestore(this.restored, this.#parts.config.description),
+    ].filter((failure) => failure !== undefined);
+    if (failures.length === 0) cx.halt(EXIT_OK, "stopped");
+    else cx.halt(EXIT_DATA_DIRECTORY, failures.join(". Also, "));
     return true;
   }
 
@@ -197,11 +208,8 @@ export class FileCheck {
   }
 
   *#repair(io: DiskIo, lost: Set<FileName>): DiskJob {
-    let memory: Memory | undefined;
-    while ((memory = this.#server.memory(io.cx)) === undefined) yield* io.sleep(REST_POLL);
-    // A TRUNC or SNAP that could not be abandoned has begun another log.
+    let memory = yield* this.#memoryAtRest(io);
     const log = this.#server.log()!;
-    log.suspend();
     const recheck = (): DiskJob<Assessment> => this.#inspectForWriting(io);
     const { losses } = yield* recheck();
     for (const { name } of losses) lost.add(name as FileName);
@@ -210,11 +218,31 @@ export class FileCheck {
       this.#inspector.report(io.cx, { name: log.missingFile, state: "removed" });
     }
     yield* io.must(io.cx.reclaim!());
+    if (yield* this.#givesUp(io, memory, recheck)) {
+      // The lineage records that the history is given up.
+      lost.add(LINEAGE_FILE);
+      memory = yield* this.#memoryAtRest(io);
+    }
     yield* rewriteLost(io, this.#parts.config, memory, lost, recheck);
     if (memory.history === undefined && !this.#server.isDamaged())
       throw new StorageError("files were removed while the history was being replaced");
     this.#inspector.skipped = [];
     yield* this.#expectComplete(io);
+  }
+
+  *#memoryAtRest(io: DiskIo): DiskJob<Memory> {
+    let memory: Memory | undefined;
+    while ((memory = this.#server.memory(io.cx)) === undefined) yield* io.sleep(REST_POLL);
+    // The log is another if the history was replaced, as by a TRUNC or SNAP that could not be abandoned.
+    this.#server.log()!.suspend();
+    return memory;
+  }
+
+  /** Only in the first attempt, because a suspended member hears nothing new of the others. */
+  *#givesUp(io: DiskIo, { history }: Memory, recheck: () => DiskJob<unknown>): DiskJob<boolean> {
+    const isAllInTree = history === undefined ? this.#server.isDamaged() : history.unapplied.length === 0;
+    if (this.#phase.kind !== "rewriting" || !isAllInTree || this.#server.giveUpIfEmptied === undefined) return false;
+    return yield* this.#server.giveUpIfEmptied(io, recheck);
   }
 
   *#expectComplete(io: DiskIo): DiskJob {

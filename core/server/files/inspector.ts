@@ -5,11 +5,12 @@ import type { DiskIo, DiskJob } from "../../storage/disk-runner.ts";
 import { displayName, logsIn, snapshotFileName } from "../../storage/files.ts";
 import { marksIn } from "../../storage/history-marks.ts";
 import type { Assessment, Change } from "../../storage/lost-files/assessment.ts";
-import { assess, entriesFor } from "../../storage/lost-files/assessment.ts";
+import { assess, entriesFor, isSmallFile } from "../../storage/lost-files/assessment.ts";
 import { CompressedFiles } from "../../storage/lost-files/compressed.ts";
+import { RestoreSigns } from "../../storage/lost-files/restore-signs.ts";
 import type { TxnLog } from "../../storage/txn-log.ts";
 import type { ServerParts } from "../server-parts.ts";
-import { describeChange } from "./waits.ts";
+import { describeChange, describeRestore } from "./waits.ts";
 
 /** After so many checks without a loss, a file that no restart reads stops forbidding a repair. */
 const FAMILIAR_AFTER = 60;
@@ -32,12 +33,17 @@ export class Inspector {
   /** How many checks in a row have seen each suspect, and no loss. */
   #suspects = new Map<string, number>();
   readonly #compressed = new CompressedFiles();
+  readonly #restoreSigns = new RestoreSigns();
   /** What has been logged since the files were last complete. */
   readonly #logged = new Set<string>();
 
   constructor(parts: ServerParts, server: InspectedServer) {
     this.#parts = parts;
     this.#server = server;
+  }
+
+  get restored(): readonly FileName[] {
+    return this.#restoreSigns.restored;
   }
 
   *inspect(io: DiskIo): DiskJob<Findings> {
@@ -55,8 +61,20 @@ export class Inspector {
       isFamiliar: (name) => (this.#suspects.get(name) ?? 0) >= FAMILIAR_AFTER,
       endsLog: (zxid) => !lacksMarkedLog(others) && (this.#server.log()?.endsFile(zxid) ?? true),
     });
-    for (const change of [...found.losses, ...found.conflicts]) this.report(io.cx, change);
-    return { ...outcome, ...found };
+    this.#lookForRestore(io.cx, others, found);
+    // A backup may consist of one of the server's own snapshots, which the host reports as intact.
+    const restored =
+      found.conflicts.length === 0 && found.losses.some(({ name }) => !isSmallFile(name)) ? this.restored : [];
+    const conflicts = [...found.conflicts, ...restored.map((name): Change => ({ name, state: "unknown" }))];
+    for (const change of [...found.losses, ...conflicts]) this.report(io.cx, change);
+    return { ...outcome, ...found, conflicts };
+  }
+
+  #lookForRestore(cx: Context, { files }: Inspection, found: Assessment): void {
+    const wasKnown = this.restored.length > 0;
+    this.#restoreSigns.observe(files, found);
+    const reason = wasKnown ? undefined : describeRestore(this.restored, this.#parts.config.description);
+    if (reason !== undefined) cx.facts.log("error", "files were restored under this running server", { reason });
   }
 
   /** Has the host forget purged files, and write its own again. No txn depends on those. */

@@ -1,4 +1,5 @@
 /** What a server says when its storage takes no writes, or is not its own. check.ts decides; these rows only describe. */
+import type { FileName } from "../../actor.ts";
 import { printable } from "../../base/printable.ts";
 import type { ServerDescription } from "../../config.ts";
 import { displayName } from "../../storage/files.ts";
@@ -7,9 +8,10 @@ import type { Waiting } from "../data-loss/wait-messages.ts";
 import type { WaitRow } from "../data-loss/waits.ts";
 import type { Writability } from "./writability.ts";
 
+const STATUS = "vivarium status zoo.cfg";
 const STEPS = "Follow [the steps](repair.md#files-that-change-under-a-running-server) before you stop the server.";
 
-type FileWaitName = "rewritingFiles" | "foreignFiles" | "filesUnwritable" | "diskFull";
+type FileWaitName = "rewritingFiles" | "foreignFiles" | "filesUnwritable" | "diskFull" | "restoreIgnored";
 
 export const FILE_WAITS: Readonly<Record<FileWaitName, WaitRow>> = {
   rewritingFiles: {
@@ -36,6 +38,12 @@ export const FILE_WAITS: Readonly<Record<FileWaitName, WaitRow>> = {
     cause: "A single server has no room for its transaction log. It still answers reads.",
     wayOut: "[Make room](repair.md#a-full-disk). The server needs no restart.",
   },
+  restoreIgnored: {
+    kind: "failure",
+    says: "does not serve the restored files",
+    cause: "The server's whole history was removed while it ran, and other snapshots or logs have appeared since.",
+    wayOut: "[Seed from the original backup, or remove its files](repair.md#a-restore-under-a-running-server).",
+  },
 };
 
 const CHANGES: Readonly<Record<Change["state"], string>> = {
@@ -53,12 +61,33 @@ export function waitForStorage(storage: Writability, isMember: boolean): Waiting
   if (storage.writes === "taken") return undefined;
   const name = storage.cause;
   const { kind, says } = FILE_WAITS[name];
-  const command = "vivarium status zoo.cfg";
-  if (storage.writes === "delayed") return { name, kind, reason: `this server ${says}`, command };
+  if (storage.writes === "delayed") return { name, kind, reason: `this server ${says}`, command: STATUS };
   const advice =
     name === "diskFull"
       ? 'To make room, follow "A full disk" in docs/repair.md'
       : `${isMember ? "Unless the other members serve, its" : "Its"} memory may have the only copy of some writes. ` +
         `Before you stop it, follow "Files that change under a running server" in docs/repair.md`;
-  return { name, kind, reason: `this server ${says}: ${printable(storage.detail)}. ${advice}`, command };
+  return { name, kind, reason: `this server ${says}: ${printable(storage.detail)}. ${advice}`, command: STATUS };
+}
+
+/** Undefined if no file was `restored`. */
+export function describeRestore([first]: readonly FileName[], description: ServerDescription): string | undefined {
+  if (first === undefined) return undefined;
+  return (
+    `this server ${FILE_WAITS.restoreIgnored.says}: ${printable(displayName(first, description))} has appeared after ` +
+    `its whole history was removed. The directory may now mix both histories, so do not rely on a restart. To serve ` +
+    `the backup, seed from the original backup: follow "A restore under a running server" in docs/repair.md`
+  );
+}
+
+/** Adds a restore under the running server to its other reason, if it has one. */
+export function withRestore(
+  waiting: Waiting | undefined,
+  restored: readonly FileName[],
+  description: ServerDescription,
+): Waiting | undefined {
+  const reason = describeRestore(restored, description);
+  if (reason === undefined) return waiting;
+  if (waiting !== undefined) return { ...waiting, reason: `${waiting.reason}. Also, ${reason}` };
+  return { name: "restoreIgnored", kind: FILE_WAITS.restoreIgnored.kind, reason, command: STATUS };
 }

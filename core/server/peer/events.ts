@@ -133,7 +133,7 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
     if (life.active?.kind === "serving") {
       const { roleState } = life.active;
       roleState.expire(cx);
-      roleState.snapshots.onDeadline(cx);
+      roleState.snapshots.onDeadline(cx, life.files.restored);
     }
     if (!life.isStopping) this.#port.onDeadline(cx);
     if (cx.now >= life.readOnlyAt) life.serveReadOnly(cx);

@@ -25,6 +25,7 @@ import { Learner } from "../../zab/learner/learner.ts";
 import type { Proposal, Role, RoleHost } from "../../zab/role.ts";
 import { QUORUM_LOST } from "../../zab/role.ts";
 import { AcceptedLoss } from "../data-loss/accepted-loss.ts";
+import { giveUpIfEmptied } from "../data-loss/emptied.ts";
 import { Database } from "../database.ts";
 import { deadSessions } from "../dead-sessions.ts";
 import { EarlyLearners } from "../early-learners.ts";
@@ -92,6 +93,7 @@ export class PeerLifecycle {
         this.isServing && !isAboutToChange(parts) ? smallFilesOf(parts, this.rejoin.joined) : undefined,
       onSuspended: (cx) => this.#onFilesLost(cx),
       memory: (cx) => this.#memory(cx),
+      giveUpIfEmptied: (io, recheck) => giveUpIfEmptied(io, parts, this, recheck),
       onChecked: (cx, hasResumed) => {
         if (hasResumed) this.backoff.reset();
         if (hasResumed) this.role?.onLogResumed(cx);
@@ -236,6 +238,10 @@ export class PeerLifecycle {
   onSalvaged(cx: Context, recovered: Recovered): void {
     this.#replace(cx, recovered);
     cx.facts.recovered(recovered.lastZxid, recovered.tree.treeDigest.to53());
+  }
+
+  dropHistory(cx: Context): void {
+    this.onSalvaged(cx, this.#parts.repair.onEmptied());
   }
 
   dropProposedConfig(cx: Context): void {

@@ -24,7 +24,7 @@ import type { Role } from "../../zab/role.ts";
 import type { ClientLink } from "../clients/connection.ts";
 import type { PortServer, ServerMode, WordAnswer } from "../clients/port.ts";
 import type { Database } from "../database.ts";
-import { waitForStorage } from "../files/waits.ts";
+import { waitForStorage, withRestore } from "../files/waits.ts";
 import { writability } from "../files/writability.ts";
 import type { Contacts } from "../../quorum/contacts.ts";
 import { describeRefusals, withRefusals } from "../contact-messages.ts";
@@ -207,7 +207,7 @@ export class PeerActor implements Actor, PortServer {
       mode: this.mode,
       role: active?.role.describe(),
       view: this.view,
-      waiting,
+      waiting: withRestore(waiting, files.restored, this.config.description),
       refused: isServing ? describeRefusals(contacts.refusals.filter(({ kind }) => kind !== "protocol")) : undefined,
       lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,
