@@ -102,8 +102,8 @@ export class DiskTruth implements Checker {
     }
   }
 
-  onMark(host: string, mark: ServerMark): void {
-    if (!this.removals.onMark(host, mark)) return;
+  onMark(host: string, mark: ServerMark, detail?: string): void {
+    if (!this.removals.onMark(host, mark, detail)) return;
     const present = new Set(this.#namesOn(host).map(normalize));
     this.#forget(this.#servers.of(host), (_state, name) => !present.has(name));
   }

@@ -23,6 +23,8 @@ export class RemovalWindows {
   readonly open: Map<string, RemovalWindow> = new Map();
   /** The servers between noticing a loss and repairing it. */
   readonly suspended: Set<string> = new Set();
+  /** Those of them that have begun the repair in their role, beside their own snapshots and purges. */
+  readonly paused: Set<string> = new Set();
   /** The servers whose process has ever ended in a window. */
   readonly interrupted: Set<string> = new Set();
   readonly #recovered = new Set<string>();
@@ -58,16 +60,17 @@ export class RemovalWindows {
   }
 
   /** Returns whether a window has closed. */
-  onMark(host: string, mark: ServerMark): boolean {
+  onMark(host: string, mark: ServerMark, phase?: string): boolean {
     if (mark === "filesLost") this.suspended.add(host);
-    if (mark === "filesRewritten") this.suspended.delete(host);
+    if (mark === "filesLost" && phase === "paused") this.paused.add(host);
+    if (mark === "filesRewritten") for (const table of [this.suspended, this.paused]) table.delete(host);
     return mark === "filesChecked" && this.open.get(host)?.stage !== "unseen" && this.open.delete(host);
   }
 
   /** Returns the window in which the process has ended, unless its exit code says that its files are complete. */
   onExit(host: string, exit: Exit | undefined): RemovalWindow | undefined {
     const window = this.open.get(host);
-    for (const table of [this.open, this.suspended, this.#recovered, this.#stopping]) table.delete(host);
+    for (const table of [this.open, this.suspended, this.paused, this.#recovered, this.#stopping]) table.delete(host);
     const isClean = exit?.kind === "halted" && exit.code === 0;
     if (window === undefined || (isClean && !(window.isLate && window.stage === "unseen"))) return undefined;
     this.interrupted.add(host);

@@ -18,8 +18,14 @@ const WRITES_NOTE = /^rename \S+\/rewriting\.tmp/;
 const OPENS_LOG = /^append \S+\/log\.\w+$/;
 const WRITES_IN_PLACE = /^(append|truncate) (?!.*(\.tmp$|[/-]log\.|\/newestLog\.|\/reached\.))/;
 
+interface Rule {
+  readonly step: RegExp;
+  readonly needs: RegExp;
+  readonly note?: RegExp;
+}
+
 /** No operation `step` happens while a change `needs` is unsynced. `note`: only with such a `rewriting` file. */
-const ORDER: readonly { readonly step: RegExp; readonly needs: RegExp; readonly note?: RegExp }[] = [
+const ORDER: readonly Rule[] = [
   { step: LEAVES_HISTORY, needs: WRITES_NOTE },
   { step: LEAVES_HISTORY, needs: PUBLISHES_SNAPSHOT, note: /./ },
   { step: PUBLISHES_SNAPSHOT, needs: WRITES_NOTE },
@@ -36,6 +42,10 @@ const ORDER: readonly { readonly step: RegExp; readonly needs: RegExp; readonly 
   { step: /^start/, needs: /Epoch$/ },
   { step: /^start with/, needs: /[/ ]((log|snapshot)\.\w+(\.gz|\.snappy)?|rewriting|initialize)$/ },
 ];
+/** The note of a member that keeps its role covers only its small files, so its snapshots and purges go on. */
+const ORDER_IN_ROLE: readonly Rule[] = ORDER.filter(({ step, needs }) =>
+  [step, needs].every((one) => one !== LEAVES_HISTORY && one !== PUBLISHES_SNAPSHOT),
+);
 
 export function writeOrder(ensemble: () => Ensemble, disks: DiskTruth, report: ReportViolation): Observer {
   const check = (host: string, step: string, target = ""): void => {
@@ -63,7 +73,8 @@ function missingBefore(step: string, target: string, host: string, disk: Disk, d
       return "that txn";
   }
   const note = disks.textOf(host, REWRITE_NOTE);
-  const rules = ORDER.filter((rule) => rule.step.test(step) && (rule.note?.test(note) ?? true));
+  const order = disks.removals.paused.has(host) ? ORDER_IN_ROLE : ORDER;
+  const rules = order.filter((rule) => rule.step.test(step) && (rule.note?.test(note) ?? true));
   // A purge leaves no gap behind a snapshot or between two logs.
   const isPurge = (one: string): boolean =>
     LEAVES_HISTORY.test(one) && one.startsWith("remove") && zxidIn(one) <= disks.snapshotOf(host);

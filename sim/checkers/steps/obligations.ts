@@ -50,7 +50,10 @@ export class Obligations {
     if (term.phase !== "broadcast" || last.at === steps.setup.now()) return;
     const next = Math.max(committed + 1, term.first);
     const connected = new Set([leader]);
-    const acknowledged = new Set((steps.notifiedDurable.get(leader) ?? 0) >= next ? [leader] : []);
+    // A leader that lacks files must not count itself.
+    const countsItself =
+      (steps.notifiedDurable.get(leader) ?? 0) >= next && !steps.setup.disks.removals.suspended.has(leader);
+    const acknowledged = new Set(countsItself ? [leader] : []);
     for (const one of this.#connections.of(leader)) {
       if (!one.end.open) this.#connections.of(leader).delete(one);
       else connected.add(one.link.learner.name);

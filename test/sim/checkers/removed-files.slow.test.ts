@@ -56,6 +56,10 @@ test("the checkers find bugs in the check and the repair of removed files", { ti
       removing("logs", [SLOW], SINGLE),
       patch("F8", "core/pipeline/log-and-sync.js", "if («this.#log.isSuspended»)", "false"),
     ],
+    "acknowledges in its role": [
+      removing("epochs", [SLOW]),
+      patch("F8", "core/pipeline/log-and-sync.js", "if («this.#log.isSuspended»)", "false"),
+    ],
     "votes while suspended": [
       removing("logs", [SLOW]),
       patch("F8", "core/server/peer/lifecycle.js", "this.files.isPending", "false"),

@@ -237,6 +237,12 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "narrow-window-drains-after-a-ping": {
     bug: patch("Z1", "sim/run/run-checkers.js", "window < FAST_NETWORK.window", "false"),
   },
+  "snapshot-ends-while-epochs-are-rewritten": {
+    bug: patch("F5", "sim/checkers/disk/write-order.js", "disks.removals.paused.has(host)", "false"),
+  },
+  "paused-leader-does-not-count-itself": {
+    bug: patch("Z1", "sim/checkers/steps/obligations.js", "steps.setup.disks.removals.suspended.has(leader)", "false"),
+  },
   "rewritten-files-end-a-series-of-failed-roles": {
     bug: patch("L10", "sim/checkers/reasons.js", 'mark === "filesRewritten"', "false"),
   },
