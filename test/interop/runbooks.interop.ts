@@ -417,6 +417,61 @@ for (const size of [1, 3]) {
   );
 }
 
+/** Stands in for kubectl: `exec` runs its command here, and the test does what the other verbs would. */
+const KUBECTL = `#!/bin/sh
+[ "$1" = exec ] || exit 0
+while [ "$1" != -- ]; do shift; done
+shift
+ZOO_DATA_DIR=$DATA ZOO_DATA_LOG_DIR=$LOGS TMPDIR=$PWD exec "$@"
+`;
+
+runbookTest(
+  test,
+  "runbooks: empty a member and restore a backup on Kubernetes",
+  { empty: "kubernetes.md: Empty a member", restore: "kubernetes.md: Restore a backup" },
+  async ({ empty, restore }) => {
+    const site = await running(3);
+    fs.writeFileSync(path.join(site.ensemble.directory, "kubectl"), KUBECTL, { mode: 0o755 });
+    const [old, two, three] = site.members;
+    await old.stop();
+    await site.replaceVolumes(two, three);
+    await site.serve(two, three);
+    await write(two, "new", 5);
+    await site.start(old);
+    await awaitWait(old, /--copy.*--copy/);
+    const inPod = (member: Member, more = {}) => ({
+      variables: {
+        POD: `zookeeper-${member.id - 1}`,
+        ZOO_CONF_DIR: path.dirname(member.configFile),
+        IMAGE: "x",
+        ...more,
+      },
+    });
+    expect(await empty.run(site, old, 0, { ...inPod(old), code: 1 })).toContain("Name: twoHistories");
+    await empty.run(site, old, 1, inPod(old));
+    await site.serve(...site.members);
+    await site.expectServed(site.members, { new: 5 });
+
+    await empty.run(site, two, 2, inPod(two));
+    await site.replaceVolumes(two);
+    await site.serve(...site.members);
+    await site.expectServed(site.members, { new: 5 });
+
+    // The tree that the emptied member has saved serves as the backup.
+    const saved = filesOf(old, onlyDirectory(old, "set-aside")).FROM_DATA;
+    const BACKUP = path.join(saved, fs.readdirSync(saved)[0]!);
+    await restore.run(site, old, 0);
+    await stop(...site.members);
+    for (const member of site.members) {
+      await restore.run(site, member, 1, inPod(member));
+      expect(await restore.run(site, member, 2, inPod(member, { BACKUP }))).toContain("Seeded");
+    }
+    await restore.run(site, old, 3);
+    await site.serve(...site.members);
+    await site.expectServed(site.members, { kept: 20 });
+  },
+);
+
 runbookTest(
   test,
   "runbooks: the sample zoo.cfg passes doctor, serves, and can be backed up",

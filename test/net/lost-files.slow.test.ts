@@ -1,50 +1,31 @@
 /** Another process changes the files of real servers while they run. */
 import fs from "node:fs";
 import path from "node:path";
-import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { connect } from "../../net/client.ts";
 import { diagnose } from "../../net/doctor/doctor.ts";
-import { has, testWith } from "../support/features.ts";
+import { has } from "../support/features.ts";
 import { runVivarium } from "../support/launch.ts";
-import { ADMIN, eventually, leaderFirst, Site, startAll, startThree } from "./site.ts";
+import {
+  COMPLETE,
+  compress,
+  contentsOf,
+  countAfterStart,
+  errorsOf,
+  filesOf,
+  lockOf,
+  logs,
+  posix,
+  remove,
+  replace,
+  underWrites,
+  withNodes,
+} from "./changed-files.ts";
+import { ADMIN, eventually, leaderFirst, Site, startThree } from "./site.ts";
 
-const COMPLETE = "are complete again";
-const posix = testWith("removal of open files");
-
-/** The files of `version-2` that begin with `prefix`, the newest last. */
-function filesOf(site, prefix, volume = "data") {
-  const zxid = (name) => Number.parseInt(name.split(".")[1], 16);
-  const names = fs.readdirSync(site.path(`${volume}/version-2`)).filter((name) => name.startsWith(prefix));
-  return names.sort((a, b) => zxid(a) - zxid(b)).map((name) => site.path(`${volume}/version-2/${name}`));
-}
-const lockOf = (site) => site.path(`data/${fs.readdirSync(site.path("data")).find((name) => name.endsWith(".lock"))}`);
-const errorsOf = (site) => site.log.split("\n").filter((line) => line.startsWith("error"));
-const remove = (file) => fs.rmSync(file, { recursive: true, maxRetries: 5 });
-const logs = (site, text) => eventually(() => expect(site.log).toContain(text));
-const contentsOf = (site) => filesOf(site, "").map((file) => [file, fs.readFileSync(file, "hex")]);
-
-function replace(file) {
-  fs.copyFileSync(file, `${file}-copy`);
-  fs.renameSync(`${file}-copy`, file);
-}
-
-function compress(file, suffix = "gz") {
-  fs.writeFileSync(`${file}.${suffix}`, gzipSync(fs.readFileSync(file)));
-  remove(file);
-}
-
-async function withNodes(count, ...lines) {
-  const site = await new Site("preAllocSize=16", ...lines).start();
-  await logs(site, "took a snapshot");
-  const zk = await site.connect();
-  for (let i = 0; i < count; i++) await zk.create(`/n${i}`);
-  return { site, zk };
-}
-
-async function countAfterStart(site) {
-  const zk = await (await site.start()).connect();
-  return (await zk.getChildren("/")).length - 1;
+function flipByte(file) {
+  const bytes = fs.readFileSync(file);
+  bytes[bytes.length >> 1] ^= 1;
+  fs.writeFileSync(file, bytes);
 }
 
 /** Changes what `stat` reports for the files of a site. */
@@ -109,6 +90,18 @@ describe("a single server", () => {
         fs.writeFileSync(file, path.basename(file).startsWith("log.") ? bytes.fill(0, 100) : bytes);
       }
     },
+    "its snapshot is replaced by another of the same size": (site) => {
+      flipByte(filesOf(site, "snapshot.")[0]);
+      replace(filesOf(site, "snapshot.")[0]);
+    },
+    "a byte of its snapshot is changed in place": (site) => flipByte(filesOf(site, "snapshot.")[0]),
+    "a copy of its snapshot takes the place of all its files": (site) => {
+      const [snapshot] = filesOf(site, "snapshot.");
+      replace(snapshot);
+      filesOf(site, "")
+        .filter((file) => file !== snapshot)
+        .forEach(remove);
+    },
     "a later snapshot appears": (site) => site.write("data/version-2/snapshot.ffff", "other"),
     "an older copy takes the place of its directory": (site) => {
       fs.cpSync(site.path("data/version-2"), site.path("copy"), { recursive: true });
@@ -131,6 +124,9 @@ describe("a single server", () => {
     expect(await (await site.connect()).getChildren("/")).toHaveLength(6);
     expect(await (await site.http("status")).json()).toMatchObject({ waiting: { name: "foreignFiles" } });
     expect(await site.word("mntr")).toContain("zk_files_incomplete\t1");
+    expect(await site.word("isro")).toBe("ro");
+    expect(await (await site.http("isro")).json()).toMatchObject({ read_only: true });
+    expect((await site.http("../ready")).status).toBe(200);
     expect(await (await site.http("snapshot", { headers: { authorization: "ip" } })).text()).toContain("/n4");
     expect(await site.server.stop()).toMatchObject({ code: 3 });
     expect(contentsOf(site)).toEqual(before);
@@ -227,6 +223,7 @@ describe("a single server", () => {
     await expect(zk.create("/refused")).rejects.toMatchObject({ code: "NOTREADONLY" });
     remove(site.path("data/version-2"));
     await logs(site, COMPLETE);
+    expect(await site.word("isro")).toBe("rw");
     await zk.create("/later");
     await zk.close();
     await site.server.kill();
@@ -287,32 +284,12 @@ describe("no alarm", () => {
 describe("three members", () => {
   posix.each(["data/version-2", "data"])("lose no write if every %s is removed under load", async (name) => {
     const sites = await startThree("preAllocSize=64", "snapCount=500");
-    const zk = await connect(sites.map(({ server }) => `127.0.0.1:${server.clientPort}`).join());
-    onTestFinished(() => zk.close());
-    const acknowledged = [];
-    const end = new AbortController();
-    const writers = Array.from({ length: 8 }, async (_, writer) => {
-      for (let i = 0; !end.signal.aborted; i++)
-        await zk.create(`/n${writer}-${i}`, null, { signal: end.signal }).then(
-          (made) => acknowledged.push(made.slice(1)),
-          () => {},
-        );
-    });
-    onTestFinished(() => end.abort());
-    const more = (count = acknowledged.length + 100) => eventually(() => expect(acknowledged[count]).toBeDefined());
+    const { more, expectAfterKill } = await underWrites(sites);
     await more();
     for (const site of sites) remove(site.path(name));
     for (const site of sites) await logs(site, COMPLETE);
     await more();
-    await Promise.all(sites.map(({ server }) => server.kill()));
-    end.abort();
-    await Promise.all(writers);
-    for (const site of sites) site.log = "";
-    for (const site of await startAll(sites)) {
-      const found = new Set(await (await site.connect()).getChildren("/"));
-      expect(acknowledged.filter((node) => !found.has(node))).toEqual([]);
-      expect(errorsOf(site)).toEqual([]);
-    }
+    await expectAfterKill();
   });
 
   posix(

@@ -56,6 +56,16 @@ test("full disk: writes are refused with NOTREADONLY, while reads, watches and p
   expect(ask(bench, "ruok")).toBe("imok");
 });
 
+test("full disk: isro says ro and the status names the cause, until there is space again", () => {
+  const { bench } = full();
+  expect(ask(bench, "isro")).toBe("ro");
+  expect(ask(bench, "srvr why")).toMatch(/its disk is full[^]*Name: diskFull/);
+  expect(ask(bench, "srvr")).toContain("Mode: standalone");
+  bench.capacity = Infinity;
+  bench.pass(2100);
+  expect(ask(bench, "isro")).toBe("rw");
+});
+
 test("full disk: a new client may read, and keeps its session once there is space again", () => {
   const { bench } = full();
   const client = new RawClient(bench, { timeout: 60_000 });

@@ -7,7 +7,14 @@ import type { Member } from "./ensemble.ts";
 import { Process, run } from "./processes.ts";
 import { repositoryPath } from "./servers.ts";
 
-const RUNBOOKS: readonly string[] = ["backup.md", "procedures.md", "production.md", "repair.md", "undo.md"];
+const RUNBOOKS: readonly string[] = [
+  "backup.md",
+  "kubernetes.md",
+  "procedures.md",
+  "production.md",
+  "repair.md",
+  "undo.md",
+];
 
 /** Code in the text is a command if it begins with one of these programs, or passes a variable to any other. */
 const COMMAND =
