@@ -33,6 +33,7 @@ export class DiskTruth implements Checker {
   readonly name = "I4 I7";
   readonly #report: ReportViolation;
   readonly #filesOf: FilesOf;
+  readonly #isStandalone: boolean;
   readonly #oneVolume: boolean;
   readonly #servers = new DefaultMap<string, Server>(() => new Server());
   /** A cache: every disk operation needs a parsed name, and there are few names. */
@@ -47,7 +48,8 @@ export class DiskTruth implements Checker {
   premises = 0; // The number of checks made.
 
   /** `filesOf`: what a server's disk holds after a crash. `oneVolume`: logs and snapshots share a directory. */
-  constructor(report: ReportViolation, filesOf: FilesOf, oneVolume = true) {
+  constructor(report: ReportViolation, filesOf: FilesOf, oneVolume = true, isStandalone = false) {
+    this.#isStandalone = isStandalone;
     this.#oneVolume = oneVolume;
     this.#report = report;
     this.#filesOf = filesOf;
@@ -378,8 +380,8 @@ export class DiskTruth implements Checker {
     let same = known.length === end - start;
     for (let i = 0; same && i < known.length; i++) same = known[i] === bytes[start + i];
     if (same) return;
-    // Epoch 0 is a standalone server, which reuses the zxids that a crash lost.
-    if (zxid < 2 ** 32) this.#payloads.set(zxid, bytes.subarray(start, end));
+    // A standalone server reuses the zxids that a crash lost. Its epoch is 0 until a restore.
+    if (zxid < 2 ** 32 || this.#isStandalone) this.#payloads.set(zxid, bytes.subarray(start, end));
     else this.conflicts.push({ host, zxid, payload: bytes.subarray(start, end) });
     this.#report("I4", finding`${{ server: host }} logged a different transaction under the existing zxid ${{ zxid }}`);
   }

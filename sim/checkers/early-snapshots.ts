@@ -5,6 +5,7 @@
 import { ENTRY_OVERHEAD_BYTES } from "../../core/storage/formats.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import { finding } from "../base/finding.ts";
+import type { Micros } from "../base/time.ts";
 import { parseName } from "./disk/file-names.ts";
 import type { WatchedServers } from "./sync-delay.ts";
 
@@ -18,8 +19,8 @@ class Progress {
   readonly logged: number[] = [];
   /** The snapshot that has begun, and does not have its final name yet. */
   writing: number | undefined;
-  /** A repair of removed files has interrupted a snapshot, which the server takes again afterwards. */
-  isRepeating = false;
+  /** When a repair of removed files ended. The server then makes up for a snapshot that the repair has interrupted. */
+  resumedAt: Micros | undefined;
 }
 
 export class EarlySnapshots {
@@ -36,14 +37,13 @@ export class EarlySnapshots {
       // The snapshots of a start, of a restore and of a repair of removed files are not periodic.
       onRecovered: (host) => void (progress.of(host).first = Infinity),
       onMark(host, mark) {
-        const own = progress.of(host);
-        if (mark === "filesLost") own.isRepeating ||= own.writing !== undefined;
-        if (mark === "filesRewritten") own.first = Infinity;
+        if (mark === "filesRewritten")
+          Object.assign(progress.of(host), { first: Infinity, resumedAt: servers.world.now });
       },
       onLogged: (host, zxid) => void progress.of(host).logged.push(zxid),
       onApplied(host, zxid) {
         const own = progress.of(host);
-        if (!own.isServing) return;
+        if (!own.isServing || own.resumedAt === servers.world.now) return;
         own.first = Math.min(own.first, zxid);
         own.last = zxid;
       },
@@ -54,9 +54,7 @@ export class EarlySnapshots {
         if (verb === "rename") own.writing = undefined;
         if (verb !== "append" || own.writing === zxid) return;
         own.writing = zxid;
-        if (servers.disks.removals.suspended.has(host)) return;
-        if (!own.isRepeating) this.#onBegun(host, zxid);
-        own.isRepeating = false;
+        if (!servers.disks.removals.suspended.has(host)) this.#onBegun(host, zxid);
       },
     });
   }

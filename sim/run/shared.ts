@@ -22,9 +22,9 @@ export function serverOptionsOf(scenario: Scenario, audit: string[]): Omit<Ensem
 }
 
 /** Tracks what is on the disks and reports nothing, for the runs in which servers rightly reuse zxids. */
-export function diskRecordOf({ oneVolume }: Scenario, world: () => Simulator): DiskTruth {
+export function diskRecordOf({ oneVolume, standalone }: Scenario, world: () => Simulator): DiskTruth {
   const ignore = (): void => {};
-  return new DiskTruth(ignore, (host, only) => world().host(host).disk.files(only), oneVolume);
+  return new DiskTruth(ignore, (host, only) => world().host(host).disk.files(only), oneVolume, standalone);
 }
 
 /** A time limit after a heal. It has room for short delays that outlast the heal, and starts after long ones. */

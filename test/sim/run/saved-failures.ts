@@ -223,7 +223,13 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("data model", "sim/model/request-model.js", "growth === 0", "false"),
   },
   "snapshot-is-repeated-after-a-repair": {
-    bug: patch("F10", "sim/checkers/early-snapshots.js", "!own.isRepeating", "true"),
+    bug: patch("F10", "sim/checkers/early-snapshots.js", "own.resumedAt === servers.world.now", "false"),
+  },
+  "snapshot-is-dropped-before-its-first-byte": {
+    bug: patch("F10", "sim/checkers/early-snapshots.js", "own.resumedAt === servers.world.now", "false"),
+  },
+  "restored-server-reuses-a-lost-zxid": {
+    bug: patch("F6", "sim/checkers/disk-truth.js", "|| «this.#isStandalone»", "false"),
   },
   "half-a-request-renews-its-session": {
     bug: {
