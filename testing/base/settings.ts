@@ -92,6 +92,8 @@ export interface RunningTest {
   readonly runner?: "vitest" | "jest";
   readonly name: string | undefined;
   readonly file: string | undefined;
+  /** Those of the runner's options that it needs to find the test. */
+  readonly options?: () => readonly string[];
 }
 
 /** @fast-check/vitest and @fast-check/jest add a new seed to a test's name each time, but a saved run must find its test. */

@@ -2,6 +2,7 @@
 import type { RunningTest } from "../base/settings.ts";
 import { withoutSeed } from "../base/settings.ts";
 import { jestState } from "./jest.ts";
+import { runnerOptions } from "./runner-options.ts";
 import { vitestExports } from "./vitest.ts";
 
 /** Undefined if the test runner does not report it. With concurrent tests, the result may be another running test. */
@@ -9,5 +10,7 @@ export function currentTest(): RunningTest | undefined {
   const vitest = vitestExports()?.expect.getState();
   const { currentTestName: name, testPath: file } = vitest ?? jestState() ?? {};
   const runner = vitest === undefined ? "jest" : "vitest";
-  return name === undefined ? undefined : { name: withoutSeed(name), file, runner };
+  return name === undefined
+    ? undefined
+    : { name: withoutSeed(name), file, runner, options: () => runnerOptions(runner) };
 }

@@ -35,7 +35,7 @@ function scriptWords({ argv: [, script, ...args], execArgv }: Process): string[]
   return ["node", ...execArgv, ...(script === undefined ? [] : [slashed(path.relative("", script))]), ...args];
 }
 
-function runnerWords({ runner, name, file }: RunningTest): string[] {
+function runnerWords({ runner, name, file, options }: RunningTest): string[] {
   const esm = "SourceTextModule" in vm ? ["--node-options=--experimental-vm-modules"] : [];
   const files = file === undefined ? [] : [slashed(path.relative("", file))];
   // Otherwise jest takes the path for a regular expression.
@@ -44,6 +44,8 @@ function runnerWords({ runner, name, file }: RunningTest): string[] {
     ...(runner === "jest" ? ["npx", ...esm, "jest", ...exact] : ["npx", "vitest", "run"]),
     ...files,
     ...(name === undefined ? [] : ["-t", patternFor(name)]),
+    // Last, because some of jest's options take all the words that follow.
+    ...(options?.() ?? []),
   ];
 }
 

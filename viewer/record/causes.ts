@@ -148,13 +148,19 @@ function isUnacknowledgedWrite({ kind, zxid, tone, end }: Item, at: number): boo
   return kind === "operation" && !!zxid && tone === "warn" && end! < at;
 }
 
-/** A fault is drawn as a band on each of its hosts, but counts once. Of many faults, prefers those on the named hosts. */
+/**
+ * A fault is drawn as a band on each of its hosts, but counts once. Of many faults, takes the last ones on the named
+ * hosts, and the last ones elsewhere that were not over by then: a lag between two servers names no client.
+ */
 function markFaults(past: readonly Item[], named: readonly string[]): void {
   const bands = past.filter(({ kind }) => kind === "fault");
   const key = (band: Item): string => `${band.at} ${band.label}`;
   const direct = bands.filter(({ lane }) => named.includes(lane));
   const isFew = new Set(bands.map(key)).size <= FAULTS_MAX;
-  for (const fault of [...new Set((isFew || direct.length === 0 ? bands : direct).map(key))].slice(-FAULTS_MAX)) {
+  const own = new Set(direct.map(key));
+  const since = isFew ? 0 : (direct.at(-1)?.at ?? 0);
+  const others = new Set(bands.filter((band) => !own.has(key(band)) && (band.end ?? band.at) >= since).map(key));
+  for (const fault of [own, others].flatMap((faults) => [...faults].slice(-FAULTS_MAX))) {
     const matches = (band: Item): boolean => band.kind === "fault" && key(band) === fault;
     (direct.find(matches) ?? bands.find(matches)!).cause = "step";
     for (const band of bands.filter(matches)) band.cause ??= "related";
