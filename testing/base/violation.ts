@@ -53,15 +53,15 @@ export function lostIn({
   return process === undefined || code === undefined || isBug(error) ? undefined : { process, code };
 }
 
-/** What to do about such an error. */
-export function adviceFor(violation: Violation): string[] {
+/** What to do about such an error. The `supervised` processes have `restartAfter`. */
+export function adviceFor(violation: Violation, supervised: ReadonlySet<string>): string[] {
   const { process: name, code } = lostIn(violation) ?? {};
   if (code === undefined) return [];
   const handle = code.startsWith("CONNECTION")
     ? "Any request can lose its connection, and a write may then have been carried out. Catch the error and find out. The option retry of Vivarium's client repeats only reads, and writes that are known to have failed."
     : "Any session can expire. Catch the error and connect again.";
   const restart = ` If a supervisor restarts the process in production, pass { restartAfter: 100 } to world.process.`;
-  return [`${name} did not handle ${code}. ${handle}${name === "test" ? "" : restart}`];
+  return [`${name} did not handle ${code}. ${handle}${name === "test" || supervised.has(name!) ? "" : restart}`];
 }
 
 /** No real server can be read right now; try again. */

@@ -183,6 +183,11 @@ function requireKind(kind: string): void {
   throw new RangeError(`there is no fault "${kind}"; there are ${FAULT_KINDS.map((known) => known.kind).join(", ")}`);
 }
 
+/** How long all servers are down in a restart at a lost reply. A client gives up after four thirds of its `session`. */
+export function restartLength(session: Millis): Millis {
+  return Math.ceil(session * 1.5);
+}
+
 /** Of the generated faults, only the outages in which a process may give up name the role `servers`. */
 export function isEnsembleOutage(fault: Fault): boolean {
   return (fault.kind === "crash" || fault.kind === "partition") && targetsOf(fault).includes("servers");

@@ -85,7 +85,8 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
       return { name: process.name, kind, since, paused, awake: (now - resumedAt) / MICROS_PER_MILLI };
     });
     const overlap = overlapOf(holders, grace, (kinds) => world.observe(() => truth.of(fits(kinds))));
-    if (overlap !== undefined) world.reportViolation(fits === isAlone ? ONE_AT_A_TIME + name : name, overlap);
+    if (overlap !== undefined)
+      world.runner.reportViolation(fits === isAlone ? ONE_AT_A_TIME + name : name, overlap, "safety");
   };
   world.watch(checkOverlap);
   return {

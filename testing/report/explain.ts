@@ -12,7 +12,7 @@ import { breakpointFor } from "./breakpoint.ts";
 import { isPrecondition } from "../base/errors.ts";
 import { adviceFor, headlineOf } from "../base/violation.ts";
 import { muted } from "./console-output.ts";
-import { isTimerPoint } from "../triggers/timeouts.ts";
+import { describeOutages } from "./outage-notes.ts";
 import { Recorder } from "./recorder.ts";
 import { replayCommand } from "./replay-command.ts";
 import { compareWithSaved, isOfOtherBuild, failureOf, pathOf, saveRun } from "./saved-run.ts";
@@ -20,7 +20,6 @@ import type { SavedRun } from "./saved-run.ts";
 import { selfCheck } from "./self-check.ts";
 import { SimulationError } from "./simulation-error.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
-import { isEnsembleOutage } from "../faults/faults.ts";
 
 const LATENCY_SEEDS = 20;
 const OUTSIDE =
@@ -49,7 +48,7 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
   if (latencies !== undefined) coverage.warnings.raise("other-latencies", {});
   if (isPrecondition(violation?.error)) throw violation!.error;
   const { timeline, page } = recorder.report(`${pathOf(plan)}-replay.html`, name, outcome);
-  const advice = violation === undefined ? [] : adviceFor(violation);
+  const advice = violation === undefined ? [] : adviceFor(violation, coverage.supervised);
   const text = [...advice, ...coverage.warnings.notes, timeline, `${compareWithSaved(plan, outcome)}\n${page}`].join(
     "\n\n",
   );
@@ -85,15 +84,12 @@ export async function explain(
   const violation = isSame ? again.violation! : failed.violation!;
   const findings = new Set([...notes, ...failed.coverage.warnings.notes, ...again.coverage.warnings.notes]);
   if (again.coverage.cutShort !== undefined) findings.add(again.coverage.cutShort.text);
-  for (const { when, fault } of failed.drawn ? failed.faults : []) {
-    if (isEnsembleOutage(fault))
-      findings.add("An outage of ZooKeeper was generated. The option faultPeriod limits the length of outages.");
-    else if ("passes" in when && isTimerPoint(when))
-      findings.add(
-        `An outage was generated to outlast a ${when.passes} in ${when.process}. A process that may give up then needs restartAfter; faultPeriod limits the length of outages.`,
-      );
-  }
-  const paragraphs = [headlineOf(violation), ...findings, ...adviceFor(violation)];
+  const paragraphs = [
+    headlineOf(violation),
+    ...findings,
+    ...describeOutages(plan, failed),
+    ...adviceFor(violation, failed.coverage.supervised),
+  ];
   if (!isSame || again.hash !== failed.hash) {
     // A run that the search steered is not the same input as its schedule, so only equal inputs count as evidence.
     const differs = isRepeated || (await runOnce(plan, body, muted())).hash !== again.hash;

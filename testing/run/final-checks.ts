@@ -39,11 +39,12 @@ export async function outlastAbandonedSessions(runner: Runner): Promise<void> {
   await checkAll(runner, stateChecks, "after the abandoned sessions expired");
 }
 
-/** Repeats the checks of histories, which grow while daemons keep running. */
+/** Repeats the checks of histories, which grow while daemons keep running. An excused failure does not hide them. */
 export function checkHistories(runner: Runner): void {
   for (const { property, missing, isHistory } of runner.finalChecks) {
-    const what = isHistory === true && runner.violation === undefined ? runner.observe(missing) : undefined;
-    if (typeof what === "string") runner.violate({ property, what }, undefined);
+    const isOpen = runner.violation === undefined || runner.isViolationExcused;
+    const what = isHistory === true && isOpen ? runner.observe(missing) : undefined;
+    if (typeof what === "string") runner.violate({ property, what }, undefined, "safety");
   }
 }
 
@@ -153,6 +154,7 @@ class PolledCheck {
     this.#runner.violate(
       { property, what, ...(this.#error !== undefined && { error: this.#error }) },
       isHistory ? undefined : this.#evidence,
+      isHistory ? "safety" : "final",
     );
     return true;
   }

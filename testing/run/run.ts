@@ -13,7 +13,7 @@ import { scaled } from "../faults/faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
 import { matchKnown } from "../base/known.ts";
 import { reportDroppedAssertions, stopAtSavedAssertion } from "./dropped-assertions.ts";
-import { reportGivingUp } from "./giving-up.ts";
+import { reportExcusedConditions, reportGivingUp } from "./giving-up.ts";
 import { reportUnfinished } from "./unfinished.ts";
 import { armSchedule, isDrawn } from "./schedule.ts";
 import { catchUncaught } from "../runtime/uncaught.ts";
@@ -106,7 +106,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   // Random schedules are drawn for the processes that the body starts first.
   await runner.pass(drawn ? SETUP_MAX : 1, () => runner.clients.length > 0 || isDone());
   const { timing } = coverage;
-  [timing.from, timing.lastStart] = [runner.now, 0];
+  [timing.from, timing.period, timing.lastStart] = [runner.now, faultPeriod, 0];
   const faults = armSchedule(runner, drawn, runner.now + faultPeriod);
   const isIdle = (): boolean => isDone() && (faultPeriod === Infinity || !hasServices());
   const endedEarly = (await runner.pass(faultPeriod, isIdle)) || (await letFaultsEnd(runner, isIdle));
@@ -118,7 +118,11 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
     if (!(await runner.pass(doneWithin, isDone))) {
       const { busy } = runner;
       const verb = busy.length === 1 ? "has" : "have";
-      runner.reportViolation(LIVENESS, `${busy.join(", ")} ${verb} not finished ${doneWithin} ms after the last fault`);
+      runner.reportViolation(
+        LIVENESS,
+        `${busy.join(", ")} ${verb} not finished ${doneWithin} ms after the last fault`,
+        "final",
+      );
     }
   }
   timing.noteEnd(runner, runner.scaled(FAULT_PERIOD));
@@ -128,6 +132,8 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   if (plan.jobsOnly !== true && (hasServices() || runner.finalChecks.length > 0))
     await outlastAbandonedSessions(runner);
   if (runner.violation === undefined && hasServices()) await recover(runner, doneWithin);
+  await recheckConditions(runner);
+  if (runner.isViolationExcused) checkHistories(runner);
   if (runner.violation === undefined) checkExpectations(runner);
   if (runner.violation === undefined) {
     runner.requireHosts();
@@ -145,6 +151,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   for (const { process, role, hasReturnedFalse } of runner.supervisors)
     if (hasReturnedFalse && !process.isAwaited)
       coverage.warnings.raise("returned-false", process, `${role} returned false`);
+  reportExcusedConditions(runner);
   coverage.contacts.note(runner);
   coverage.known = runner.violation && matchKnown(plan.known ?? [], runner.violation);
   if (coverage.known !== undefined && !coverage.hasFaults) coverage.warnings.raise("known-without-fault", coverage);
@@ -171,19 +178,38 @@ async function letFaultsEnd(runner: Runner, isIdle: () => boolean): Promise<bool
 
 /**
  * Waits for the end of a generated outage and of the backoff after it, even if all processes finish: what they have abandoned
- * acts only then. Goes past `periodEnd` only while the test cannot count on the healing. True if there was an outage.
+ * acts only then. The long outage ends early if they have abandoned nothing.
+ *
+ * Goes past `periodEnd` only while the test cannot count on the healing. True if there was an outage.
  */
 async function letOutageEnd(runner: Runner, periodEnd: Millis): Promise<boolean> {
   const { plan, writtenFaults } = runner;
   const { timing } = runner.coverage;
   if (timing.outageUntil <= runner.now && timing.outage === undefined) return false;
+  const isPointless = (): boolean => timing.longOutage !== undefined && runner.supervisors.every(hasNothingLeft);
   const mustHeal = (): boolean =>
-    (plan.faultPeriod ?? plan.troubleFor) !== undefined || writtenFaults.isAnyActive || timing.isBodyTimed(runner);
-  await runner.pass(Math.max(0, Math.min(periodEnd, timing.outageUntil) - runner.now));
+    isPointless() ||
+    (plan.faultPeriod ?? plan.troubleFor) !== undefined ||
+    writtenFaults.isAnyActive ||
+    timing.isBodyTimed(runner);
+  await runner.pass(Math.max(0, Math.min(periodEnd, timing.outageUntil) - runner.now), isPointless);
   await runner.pass(Math.max(0, timing.outageUntil - runner.now), mustHeal);
   if (runner.violation === undefined && timing.allowForBackoff(runner))
     await runner.pass(timing.outageUntil - runner.now, mustHeal);
   return true;
+}
+
+/** It has ended for good, and has left no client, connection or timer. The outage is not aimed at the test's body. */
+function hasNothingLeft({ process: { name, ended, actor }, isService, isFinishedJob }: Supervisor): boolean {
+  if (name === TEST) return true;
+  return ended && (actor!.alive ? actor!.waitsFor.length === 0 : !isService || isFinishedJob);
+}
+
+/** The conditions that the long outage has excused count again after the recovery, so the run lasts until then. */
+async function recheckConditions(runner: Runner): Promise<void> {
+  if (runner.violation !== undefined || runner.excusedConditions.size === 0) return;
+  await runner.pass(Math.max(0, runner.recoveredAt + 1 - runner.now));
+  runner.look();
 }
 
 /** Lets services run on after the faults: a paused one acts on stale state now, and a crash loop must end. */
@@ -201,6 +227,7 @@ async function recover(runner: Runner, within: Millis): Promise<void> {
       runner.reportViolation(
         `${process.name} fails`,
         `it crashes at every start, even without faults: ${process.failure}`,
+        "final",
       );
   }
   checkHistories(runner);

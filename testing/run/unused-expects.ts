@@ -13,7 +13,7 @@ export function checkExpectations(runner: Runner): void {
     try {
       for (const check of pollChecks) check();
     } catch (error) {
-      runner.fail(`${process.name} fails`, error);
+      runner.fail(`${process.name} fails`, error, "final");
     }
     if (isPending) reportPending(runner, expectation);
     if (isPending || pollChecks.length > 0) continue;
@@ -38,7 +38,7 @@ function reportPending(runner: Runner, expectation: Expectation): void {
   const place = placeOf(expectation);
   const pending = warning("pending-expect", { promise, matcher, place }, `expect ${place ?? process.name}`);
   // Such a test fails under vitest without the kit too, but passes under jest.
-  if (isDetached) runner.fail(`${process.name} fails`, new Error(pending.text));
+  if (isDetached) runner.fail(`${process.name} fails`, new Error(pending.text), "final");
   else process.warnings.add(pending);
 }
 

@@ -23,8 +23,11 @@ export function noteFailure(error: unknown): void {
 /** The test examines this error with another assertion, such as `rejects`, so the error has not been dropped. */
 export function noteExpected(error: unknown): void {
   const process = running();
-  if (process === undefined || !isError(error)) return;
-  for (const one of chainOf(error)) failedAssertions(process.runId).delete(one);
+  if (process !== undefined && isError(error)) forgetFailure(process.runId, error);
+}
+
+export function forgetFailure(runId: object, error: unknown): void {
+  for (const one of chainOf(error)) failedAssertions(runId).delete(one);
 }
 
 /** A `rejects` has passed, or has met a `loss` that it does not expect. One that never passes may be wrong about that loss. */

@@ -4,6 +4,7 @@
  * which the servers keep for another timeout.
  */
 import { crashAt, partitionAt } from "../../sim/faults/records.ts";
+import { restartLength } from "../faults/faults.ts";
 import type { ProcessPoint } from "../faults/run-search.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { TEST } from "../process/simulated-process.ts";
@@ -57,7 +58,6 @@ function restartsAtWrites(points: readonly ProcessPoint[]): Schedule[] {
   const rounds = [lastOfKinds(writes.toReversed()), lastOfKinds(writes)];
   return [...new Set(rounds.flatMap((round) => round.sort((a, b) => rankOf(a) - rankOf(b))))].map((point) => [
     ...point.scheduleOf("lost-reply"),
-    // A client gives up its session after four thirds of the timeout.
-    crashAt(point.when, "servers", { down: Math.ceil(point.session * 1.5) }),
+    crashAt(point.when, "servers", { down: restartLength(point.session) }),
   ]);
 }

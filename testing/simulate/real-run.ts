@@ -79,7 +79,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     const busy = `This machine was busy, and up to ${backend.lateness} ms late. VIVARIUM_SLOWER=3 gives servers more time.`;
     const text = [
       summary,
-      ...adviceFor(violation),
+      ...adviceFor(violation, outcome.coverage.supervised),
       ...outcome.coverage.warnings.notes,
       timeline,
       realTimeNote,

@@ -43,6 +43,8 @@ export class RunCoverage {
   /** Of all processes, restarts included. */
   starts = 0;
   restarts = 0;
+  /** The processes that have `restartAfter`. */
+  readonly supervised: Set<string> = new Set();
   excusedErrors = 0;
   hash = 0;
   hasGeneratedFaults = false;

@@ -4,6 +4,7 @@ import type { CallPoint } from "../../sim/faults/when.ts";
 import { POLL_MAX } from "../runtime/timers.ts";
 import { TEST } from "../process/simulated-process.ts";
 import { durationOf } from "../faults/written-faults.ts";
+import type { LongOutage } from "./long-outage.ts";
 import type { RunView } from "./run-view.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { Strike } from "../../sim/faults/fault-log.ts";
@@ -52,12 +53,16 @@ export class Timing {
   countsOnHealing = false;
   /** The world's time at the start of the fault period. */
   from: Millis = 0;
+  /** Its length, before any fault prolongs it. */
+  period: Millis = Infinity;
   /** The world's time when the faults first healed. */
   firstHealedAt: Millis = Infinity;
   /** The timeouts that processes set until then. */
   readonly timeouts: Map<CallPoint, Timeout> = new Map();
   /** The generated outage of the ensemble. */
   outage: Strike | undefined;
+  /** Set if that is the long outage, and not a restart of all servers. */
+  longOutage: LongOutage | undefined;
   /** The world's time when the generated outages, and the recovery from them, will be over. */
   outageUntil: Millis = 0;
   #lastDeadline: Millis = 0;
@@ -67,6 +72,10 @@ export class Timing {
   }
   outageEnds(at: Millis): void {
     this.outageUntil = Math.max(this.outageUntil, at + RECOVERY);
+  }
+  /** When the recovery from the long outage ends. After an early healing, an attempt to connect may take a `session`. */
+  recoveredAt(session: Millis): Millis {
+    return Math.min(this.outageUntil, this.firstHealedAt + session + RECOVERY);
   }
   /** Backoff grows with the outage of the ensemble, so recovery includes the timers that were set since it began. */
   allowForBackoff({ now, supervisors, backend }: RunView): boolean {

@@ -205,10 +205,10 @@ export const WARNINGS = {
     "unfired-timer": ["The run ended while <name> still had <work>. No timer of that length ever fired there.",
       "Shorten the timer in the test, or raise faultPeriod."],
   },
-  /** Fails no test. */
+  /** Fails no test. As an exception, `gave-up` is a slip if it excuses an assertion or a property. */
   notice: {
-    "gave-up": ["<name> gave up in an outage of ZooKeeper: <error>. That run ended without its final checks.",
-      "Let it wait longer, pass restartAfter to world.process, or limit outages with faultPeriod."],
+    "gave-up": ["<name> gave up in an outage of ZooKeeper: <error>. That run <ended>.",
+      "Let it wait longer[, pass <restartAfter> to world.process], or limit outages with <faultPeriod>.[ With an explicit faultPeriod, such as faultPeriod: <needed>, assertions and properties count in this outage, and fail the test.]"],
     "intended-unused": ["The entry <entry> of the option intended has silenced nothing.",
       "If its warning is gone, remove the entry."],
     "more-warnings": ["<count> will show once these are resolved.",

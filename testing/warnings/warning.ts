@@ -16,7 +16,7 @@ export interface Warning {
   readonly message: string;
   /** The message and the remedy. */
   readonly text: string;
-  /** Its text in version 0.5, which an entry of `intended` may quote. */
+  /** Its text in an earlier version, which an entry of `intended` may quote. */
   readonly formerText?: string | undefined;
   /** The description of an error, at which a replay of the run stops. */
   readonly error?: string;

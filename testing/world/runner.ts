@@ -13,7 +13,7 @@ import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { hostsOf } from "../../sim/faults/table.ts";
 import type { ConnectOptions, Environment } from "../process/environment.ts";
 import type { PlannedFault } from "../faults/faults.ts";
-import { DEFAULT_SESSION, GENERATED, isEnsembleOutage, scaled } from "../faults/faults.ts";
+import { DEFAULT_SESSION, GENERATED, isEnsembleOutage, restartLength, scaled } from "../faults/faults.ts";
 import { TreeReads } from "../state/tree-reads.ts";
 import { SERVER_ROLES } from "../../sim/faults/roles.ts";
 import { hostsOfWhen } from "../../sim/faults/when.ts";
@@ -34,8 +34,12 @@ import type { Main, ProcessControl, ProcessOptions } from "../process/simulated-
 import { SimulatedProcess, TEST, validateProcess } from "../process/simulated-process.ts";
 import type { NodeSeen } from "../base/tree.ts";
 import type { ReportViolation, Violation } from "../base/violation.ts";
-import { describeError } from "../base/errors.ts";
+import { describeError, isPrecondition, isProgrammingError } from "../base/errors.ts";
 import { LIVENESS, TreeUnavailable } from "../base/violation.ts";
+import { matchKnown } from "../base/known.ts";
+import { EXPLAINED } from "../findings/hidden-errors.ts";
+import { LongOutage } from "../state/long-outage.ts";
+import { forgetFailure } from "../runners/failed-assertions.ts";
 import { RunCoverage } from "../state/run-coverage.ts";
 import { validateFault } from "../faults/validate.ts";
 import type { Evidence } from "../state/tree-reads.ts";
@@ -58,6 +62,15 @@ interface PropertyCheck {
   readonly check: (report: ReportViolation) => void;
 }
 
+/**
+ * What a failure means in the long outage (run/giving-up.ts):
+ * - `step`: code has failed at one point. It is excused, and ends the run;
+ * - `condition`: a check that is repeated does not hold. It is excused, and the run goes on;
+ * - `final`: a check at the end of the run has failed, which fails the test;
+ * - `safety`: mutual exclusion or linearizability is violated. That fails the test, even after an excused failure.
+ */
+type FailureKind = "step" | "condition" | "final" | "safety";
+
 export class Runner implements ProcessControl {
   readonly seed: number;
   readonly backend: Backend;
@@ -75,6 +88,10 @@ export class Runner implements ProcessControl {
   readonly exits: WeakSet<Fault> = new WeakSet();
   /** Of the violation, unless its text explains it, as that of a history does. */
   evidence: Evidence | undefined;
+  /** The violation has ended the run in the long outage, and does not fail the test. */
+  isViolationExcused = false;
+  /** The first failure of each condition in the long outage, by property. */
+  readonly excusedConditions: Map<string, Violation> = new Map();
   onEnd: () => void = () => {};
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
@@ -125,11 +142,7 @@ export class Runner implements ProcessControl {
         !this.coverage.generated.has(scheduled) && !GENERATED.has(scheduled) && !this.exits.has(scheduled);
       const overlap = this.writtenFaults.struck(isWritten);
       if (!this.exits.has(scheduled)) this.coverage.cutShort ??= overlap;
-      if (this.coverage.generated.has(scheduled) && isEnsembleOutage(scheduled)) {
-        this.coverage.timing.outage = backend.faultLog.strikes.at(-1);
-        // A client's attempt to connect may last for a whole session timeout.
-        this.coverage.timing.outageEnds(this.now + writtenLengthOf(fault) + this.scaled(DEFAULT_SESSION));
-      }
+      if (this.coverage.generated.has(scheduled) && isEnsembleOutage(scheduled)) this.#onOutage(fault);
       if (fault.kind === "pause") this.#processes.get(fault.host)?.process.actor?.notePause();
       if (fault.kind === "stop" && this.coverage.generated.has(fault)) this.#processes.get(fault.host)?.redeploy();
     };
@@ -154,6 +167,7 @@ export class Runner implements ProcessControl {
     const supervisor = new Supervisor(this, process as SimulatedProcess, main);
     this.#processes.set(name, supervisor);
     if (name !== TEST) this.checks.noteCreated();
+    if (options.restartAfter !== undefined) this.coverage.supervised.add(name);
     this.coverage.timing.processStarted(this.now);
     this.backend.runtime.names.addProcess(name);
     this.backend.addProcess(name, supervisor.boot);
@@ -254,13 +268,27 @@ export class Runner implements ProcessControl {
   get violation(): Violation | undefined {
     return this.#violation;
   }
-  readonly reportViolation: ReportViolation = (property, what) => {
-    if (running()?.isInterrupted !== true) this.violate({ property, what }, this.gatherEvidence());
+  readonly reportViolation = (property: string, what: string, kind: FailureKind = "step"): void => {
+    if (running()?.isInterrupted !== true) this.violate({ property, what }, this.gatherEvidence(), kind);
   };
-  violate({ property, what, ...rest }: Omit<Violation, "at">, evidence: Evidence | undefined): void {
-    if (this.#violation !== undefined) return;
-    this.#violation = { property, what, at: this.now, ...rest };
+  readonly #reportCondition: ReportViolation = (property, what) => this.reportViolation(property, what, "condition");
+  violate({ property, what, ...rest }: Omit<Violation, "at">, evidence: Evidence | undefined, kind: FailureKind): void {
+    if (this.#violation !== undefined && !(this.isViolationExcused && kind === "safety")) return;
+    const violation = { property, what, at: this.now, ...rest };
+    const isExcused = (kind === "step" || kind === "condition") && this.#excuses(violation);
+    // Its warning reports the assertion, which no code has dropped.
+    if (isExcused) forgetFailure(this.backend.runtime.id, violation.error);
+    if (isExcused && kind === "condition") {
+      if (!this.excusedConditions.has(property)) this.excusedConditions.set(property, violation);
+      return;
+    }
+    this.#violation = violation;
+    this.isViolationExcused = isExcused;
     this.evidence = evidence;
+  }
+  /** The end of the time in which the long outage excuses failures. */
+  get recoveredAt(): Millis {
+    return this.coverage.timing.recoveredAt(this.scaled(DEFAULT_SESSION));
   }
   gatherEvidence(): Evidence {
     const { committed: zxid = Infinity, now: at, runtime } = this.backend;
@@ -342,8 +370,8 @@ export class Runner implements ProcessControl {
   scaled(duration: Millis): Millis {
     return scaled(duration, this.plan);
   }
-  fail(property: string, error: unknown): void {
-    this.violate({ property, what: describeError(error), error }, this.gatherEvidence());
+  fail(property: string, error: unknown, kind: FailureKind = "step"): void {
+    this.violate({ property, what: describeError(error), error }, this.gatherEvidence(), kind);
   }
   schedule({ when, fault }: ScheduledFault, isGenerated: boolean = false): void {
     if (isGenerated) this.coverage.generated.add(fault);
@@ -367,6 +395,25 @@ export class Runner implements ProcessControl {
     this.onEnd();
   }
 
+  #onOutage(fault: Fault): void {
+    const { timing } = this.coverage;
+    const [lasts, session] = [writtenLengthOf(fault), this.scaled(DEFAULT_SESSION)];
+    timing.outage = this.backend.faultLog.strikes.at(-1)!;
+    // A client's attempt to connect may last for a whole session timeout.
+    timing.outageEnds(this.now + lasts + session);
+    const longest = Math.max(session, ...this.supervisors.map(({ longestSession = 0 }) => longestSession));
+    const isRestart = fault.kind === "crash" && lasts <= restartLength(longest);
+    if (!isRestart) timing.longOutage = new LongOutage(timing.outage, timing.from, timing.period);
+  }
+
+  #excuses(violation: Violation): boolean {
+    const { property, error, at } = violation;
+    if (this.coverage.timing.longOutage?.hasOutlastedPeriod(at) !== true || at > this.recoveredAt) return false;
+    // These end their run in ways of their own.
+    const isSpecial = property === EXPLAINED || isPrecondition(error) || matchKnown(this.plan.known ?? [], violation);
+    return !isSpecial && !isProgrammingError(error);
+  }
+
   /** A fault may name a role such as `leader`, but its trigger may not. */
   #noteHosts(scheduled: ScheduledFault): void {
     const hosts = hostsOf(scheduled).filter((name) => !SERVER_ROLES.includes(name));
@@ -377,10 +424,10 @@ export class Runner implements ProcessControl {
     for (const { property, check } of checks) {
       this.treeReads.begin();
       try {
-        this.observe(() => check(this.reportViolation));
+        this.observe(() => check(this.#reportCondition));
       } catch (error) {
         if (error instanceof TreeUnavailable) continue;
-        this.fail(property, error);
+        this.fail(property, error, "condition");
       }
     }
     this.treeReads.begin();
