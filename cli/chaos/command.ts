@@ -63,7 +63,7 @@ export function register(command: Command): void {
     .addOption(setting("--servers <n>", "servers in the ensemble"))
     .option(
       "--faults <list>",
-      `place only these: ${CATEGORIES.join(", ")}; or none (default: all but the last two)`,
+      `place only these: ${CATEGORIES.join(", ")}; or none (default: all but the last three)`,
       categories,
     )
     .option(

@@ -4,7 +4,7 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { Struck } from "../control/injector.ts";
 import type { ControlFault, Planned } from "../control/records.ts";
-import { COPY } from "../control/records.ts";
+import { COPY, lagsReaders, READERS } from "../control/records.ts";
 import type { Settings } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
 
@@ -19,7 +19,7 @@ export const DEFAULT_CATEGORIES = [
   "container-removal",
 ] as const;
 /** Only on request, because a test that passes under the others need not expect them. */
-export const OPTIONAL_CATEGORIES = ["crash", "down-at-start"] as const;
+export const OPTIONAL_CATEGORIES = ["crash", "down-at-start", "lagging-reader"] as const;
 export type Category = (typeof DEFAULT_CATEGORIES | typeof OPTIONAL_CATEGORIES)[number];
 export const CATEGORIES: readonly Category[] = [...DEFAULT_CATEGORIES, ...OPTIONAL_CATEGORIES];
 export type FaultName = Category | "leader-partition";
@@ -31,6 +31,10 @@ const CONTAINER_GONE: Millis = 5 * EAGER_CONTAINER_CHECK;
 
 /** kazoo and Curator wait 15 s for their first connection. */
 const BEYOND_START_TIMEOUTS: Millis = 20_000;
+
+/** Long enough for a reader that is told of the write by other means, and well within `syncLimit`. */
+const LAG_SHARE_OF_SESSION = 0.175;
+const LAG_MAX: Millis = 1000;
 
 interface Site {
   readonly trigger: Omit<Planned, "fault">;
@@ -82,6 +86,10 @@ function faultOf(name: FaultName, { host, mustExpire, uses, settings, prng }: Si
       const by = 5 + prng.below(Math.floor(sessionTimeout / 20));
       return { kind: "slow", from: "servers", to: host, by, lasts: sessionTimeout };
     }
+    case "lagging-reader": {
+      const by = Math.min(LAG_MAX, Math.round(sessionTimeout * LAG_SHARE_OF_SESSION));
+      return { kind: "slow", from: "leader", to: READERS, by, lasts: sessionTimeout };
+    }
     case "container-removal":
       return { kind: "slow", from: "servers", to: host, by: CONTAINER_GONE, lasts: CONTAINER_GONE };
   }
@@ -104,7 +112,7 @@ export function isContainerRemoval(fault: ControlFault): boolean {
 
 /** The category of a fault from a file or the control API. A fault that fits none is named by its kind. */
 export function categoryOf({ when, fault }: Pick<Struck, "when" | "fault">): string {
-  if (fault.kind === "slow") return "latency";
+  if (fault.kind === "slow") return lagsReaders(fault) ? "lagging-reader" : "latency";
   if (fault.kind === "crash" && fault.host === "leader") return "leader-kill";
   if (fault.kind !== "cut" || when === undefined) return fault.kind;
   const receiver = "client" in when ? when.client : "says" in when ? when.to : undefined;

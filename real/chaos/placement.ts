@@ -15,7 +15,7 @@ import type { Category, FaultName } from "./faults.ts";
 import { EAGER_CONTAINER_CHECK, faultNames, OPTIONAL_CATEGORIES, recordsOf } from "./faults.ts";
 import { Alignment, shapeOf } from "./alignment.ts";
 import type { Point, Recording } from "./points.ts";
-import { pointsOf, recoveryPointsOf, triggerOf } from "./points.ts";
+import { pointsOf, recoveryPointsOf, requestTriggerOf, triggerOf } from "./points.ts";
 import type { Outcome } from "./run.ts";
 import type { Schedule, Settings } from "./schedule.ts";
 import type { Step } from "./steps.ts";
@@ -147,8 +147,8 @@ export class Placer {
       if (placed === undefined || placed === "follows") continue;
       const { type, step } = placed.point;
       if (type === "wait") this.#waited.set(step.client, (this.#waited.get(step.client) ?? 0) + 1);
-      const mayMove =
-        placed.schedule === this.#baseline && isAtStep(placed.point) && when !== undefined && "says" in when;
+      const isAtReply = when !== undefined && "says" in when && when.to !== undefined;
+      const mayMove = placed.schedule === this.#baseline && isAtStep(placed.point) && isAtReply;
       const hit = mayMove ? alignment.of(step, when) : undefined;
       if (hit !== undefined && placed.fault === "lost-reply") this.#retried.set(shapeOf(hit.step), hit.wasRetried);
       const point = mayMove ? this.#atStep.get(hit?.step) : placed.point;
@@ -253,7 +253,9 @@ export class Placer {
     this.#count(proposal, 1);
     // A recovery's lines need not occur in the latest run.
     const another = schedule === this.#baseline ? this.#latest : this.#baseline.recording;
-    const { when, delay } = triggerOf(point, schedule.recording, another);
+    const { when: reply, delay } = triggerOf(point, schedule.recording, another);
+    const isAtRequest = fault === "lagging-reader" && "says" in reply;
+    const when = isAtRequest ? requestTriggerOf(point.step, reply.says, schedule.recording) : reply;
     const retries = lost.filter(
       ({ point: { step } }) =>
         "says" in when &&

@@ -133,6 +133,13 @@ export function triggerOf(
   return { when, ...(at !== undefined && { delay: at - step.at }), matches: matching.length };
 }
 
+/** The trigger for the request whose reply is `step`. `reply` is the text of the trigger for that reply. */
+export function requestTriggerOf(step: Step, reply: string, { steps }: Recording): Planned["when"] {
+  const says = reply.replace(/:$/, "");
+  const matching = steps.filter((one) => one.says.startsWith(says) && one.owner === step.owner);
+  return { says, from: step.owner, nth: matching.indexOf(step) + 1 };
+}
+
 /** A copy's name in a path varies too, unless every copy gets such a reply. */
 function stablePartOf({ says, owner }: Step, steps: readonly Step[]): string {
   const stable = says.slice(0, says.search(VARIABLE) >>> 0);
@@ -162,6 +169,7 @@ function mayBeLost(op: string): boolean {
 function fits(name: FaultName, type: Point["type"], { op, path }: Step, containers: ReadonlySet<string>): boolean {
   if (name === "down-at-start" || type === "start") return name === "down-at-start" && type === "start";
   if (type === "wait") return FAULTS_OF_WAIT.includes(name);
+  if (name === "lagging-reader") return type === "write" && op !== "closeSession";
   if (name === "crash" && (type === "entry" || type === "idle")) return false;
   if (name === "lost-reply") return type !== "entry" && type !== "idle" && mayBeLost(op);
   // Programs rightly give up if they cannot connect as they start.

@@ -10,6 +10,7 @@ import type { RealAccount } from "../account.ts";
 import { accountOf, stallsOf } from "../account.ts";
 import type { Struck } from "../control/injector.ts";
 import { Injector } from "../control/injector.ts";
+import { COPY } from "../control/records.ts";
 import { RealEnsemble } from "../ensemble.ts";
 import { withDefaults } from "../adapt-scenario.ts";
 import type { LocalServer } from "../servers/layout.ts";
@@ -59,6 +60,8 @@ export interface Outcome extends Pick<RunFacts, "faults" | "sessions"> {
   readonly entries: number;
   /** Whether two instances of the command were ever connected at once. */
   readonly together: boolean;
+  /** Whether sessions were ever connected to different servers at once. */
+  readonly wasSpread: boolean;
   readonly outputs: ReadonlyMap<string, string>;
   readonly failure: (Failure & Evidence) | undefined;
 }
@@ -118,6 +121,7 @@ class Run {
   #servers: readonly LocalServer[] = [];
   #control: ControlServer | undefined;
   #together = false;
+  #wasSpread = false;
 
   constructor(workload: Workload, schedule: Schedule, directory: string, signal: AbortSignal) {
     this.#workload = workload;
@@ -210,6 +214,7 @@ class Run {
       this.#trace.render(`Chaos seed ${schedule.seed}`, { ...failure, at: measured.lasted }, this.#directory);
     return {
       ...measured,
+      wasSpread: this.#wasSpread,
       schedule,
       struck: injector.struck,
       account: accountOf(this.#effects.withContainers(facts, schedule, this.#directory)),
@@ -264,6 +269,7 @@ class Run {
       commands.hosts.get(client)?.findDescendants();
       // Times count from the first session, since a command may take any time to start.
       for (const planned of timed.splice(0)) injector.arm(planned);
+      this.#wasSpread ||= new Set(injector.sessions.attached.map(({ server }) => server)).size > 1;
       const copies = this.#copies;
       this.#together ||=
         copies.includes(client) &&
@@ -280,6 +286,8 @@ class Run {
     this.#clock?.active();
     this.#step(to, line);
     if (this.#copies.includes(to)) this.#injector.replied(from, to, line);
+    if (this.#injector.clients.has(from))
+      this.#injector.requested(this.#copies.includes(from) ? [from, COPY] : [from], to, line);
   }
   #step(client: string, line: string): void {
     if (this.#commands.hosts.has(client))

@@ -1,5 +1,6 @@
 /** Reads the accounts of a campaign's runs, and says which bugs they could not have found. */
 import type { Millis } from "../../core/actor.ts";
+import { lagsReaders } from "../control/records.ts";
 import type { Category } from "./faults.ts";
 import { withWildcards } from "./points.ts";
 import type { Outcome } from "./run.ts";
@@ -28,13 +29,17 @@ export class Untested {
   #wasKilled = false;
   #wasBackInTime = false;
   #wasDownAtStart = false;
+  #wasSpread = false;
+  #hasLagged = false;
 
   constructor(settings: Settings, placed: readonly Category[] = []) {
     this.#placed = placed;
     this.#settings = settings;
   }
 
-  add({ account, faults, outputs, sessions }: Outcome): void {
+  add({ account, faults, outputs, sessions, struck, wasSpread }: Outcome): void {
+    this.#wasSpread ||= wasSpread;
+    this.#hasLagged ||= struck.some(({ fault }) => lagsReaders(fault));
     const places = new Map<string, number>();
     for (const { section: name, outcome, lasted } of account.sections) {
       const key = withWildcards(name);
@@ -86,6 +91,10 @@ export class Untested {
     const unknown = this.#with("unknown");
     if (unknown.length > 0)
       yield `no holder of ${namesOf(unknown)} outlived its session. That shows its handling of an expiry only if its work would have taken ${2 * this.#settings.sessionTimeout} ms.`;
+    if (!this.#hasLagged && this.#wasSpread)
+      yield `clients used different servers, but no reader's server lagged, so a read that lacks a sync would pass too. ${this.#toTry("lagging-reader")}`;
+    else if (!this.#hasLagged && this.#placed.includes("lagging-reader"))
+      yield "lagging-reader needs a writer and a reader that are connected to different servers at the same time, and no run had them.";
     if (!this.#wasKilled)
       yield `no command was killed and restarted while its session lived on. ${this.#toTry("crash")}`;
     if (!this.#wasDownAtStart)

@@ -7,7 +7,7 @@ import type { When } from "../../sim/faults/when.ts";
 import type { RealEnsemble } from "../ensemble.ts";
 import { monotonicMicros } from "../servers/messages.ts";
 import type { ControlFault, Hosts, Planned } from "./records.ts";
-import { ANY, COPY, FAULTS_MAX, HOLDER, isAtCopy, resolveRoles } from "./records.ts";
+import { ANY, COPY, FAULTS_MAX, HOLDER, isAtCopy, lagsReaders, READERS, resolveRoles } from "./records.ts";
 import type { Session } from "./sessions.ts";
 import { ProxiedSessions } from "./sessions.ts";
 
@@ -18,6 +18,9 @@ export interface Struck {
   /** One record for each host that its roles stood for. */
   readonly resolved: readonly ControlFault[];
 }
+
+/** The hosts of the roles that depend on the trigger. */
+type TriggerRoles = Partial<Record<typeof COPY | typeof READERS, readonly string[]>>;
 
 const RETRY_MS = 20;
 
@@ -70,7 +73,7 @@ export class Injector {
     this.#armed.set(planned, 0);
     // The proxy cannot see a commit. The reply is the closest point, and implies the earlier ones.
     const visible: When = "client" in when ? { ...when, write: "answered", fromNow: true } : when;
-    if (!isAtCopy(when)) this.ensemble.world.on(visible, () => this.#trigger(planned));
+    if (!isAtCopy(when) && !lagsReaders(planned.fault)) this.ensemble.world.on(visible, () => this.#trigger(planned));
   }
 
   /** A client printed a line, or reported a critical section. */
@@ -81,12 +84,28 @@ export class Injector {
   replied(server: string, copy: string, line: string): void {
     this.#count(copy, (when) => isAtCopy(when) && (when.from ?? server) === server && line.startsWith(when.says));
   }
+  /**
+   * A request has reached the proxy, and has not been forwarded yet. `senders` are its client, and `copy` if that is one.
+   * While no other follower has a client, a lag waits for the next such request.
+   */
+  requested(senders: readonly string[], server: string, line: string): void {
+    for (const [planned, seen] of this.#armed) {
+      const { when, fault } = planned;
+      if (!lagsReaders(fault) || !("says" in when) || !senders.includes(when.from!) || !line.startsWith(when.says))
+        continue;
+      this.#armed.set(planned, seen + 1);
+      if (seen + 1 < when.nth) continue;
+      const inUse = new Set(this.sessions.attached.map((session) => session.server));
+      const readers = this.ensemble.hostsOf("followers").filter((one) => one !== server && inUse.has(one));
+      if (readers.length > 0) this.#trigger(planned, { [COPY]: [senders[0]!], [READERS]: readers });
+    }
+  }
 
   /** Returns the injected faults, with roles resolved. Empty if the fault has no target at the moment. */
-  strike(fault: ControlFault, when?: When, copy?: string): ControlFault[] {
-    const resolved = resolveRoles(fault, (name) => (name === COPY ? [copy!] : this.#resolve(name))).filter((one) =>
-      this.#hasTarget(one),
-    );
+  strike(fault: ControlFault, when?: When, roles: TriggerRoles = {}): ControlFault[] {
+    const resolved = resolveRoles(fault, (name) =>
+      name === COPY || name === READERS ? roles[name]! : this.#resolve(name),
+    ).filter((one) => this.#hasTarget(one));
     if (resolved.length > 0) this.#record(fault, when, resolved);
     for (const one of resolved) {
       if (one.kind === "expire") for (const session of this.sessionsOf(one.host)) this.#expire(session);
@@ -122,23 +141,23 @@ export class Injector {
     for (const [planned, seen] of this.#armed) {
       if (!("nth" in planned.when) || !matches(planned.when)) continue;
       this.#armed.set(planned, seen + 1);
-      if (seen + 1 === planned.when.nth) this.#trigger(planned, client);
+      if (seen + 1 === planned.when.nth) this.#trigger(planned, { [COPY]: [client] });
     }
   }
 
-  #trigger(planned: Planned, copy?: string): void {
-    if (planned.delay === undefined) this.#strikeArmed(planned, copy);
-    else this.ensemble.world.on({ at: planned.delay }, () => this.#strikeArmed(planned, copy));
+  #trigger(planned: Planned, roles: TriggerRoles = {}): void {
+    if (planned.delay === undefined) this.#strikeArmed(planned, roles);
+    else this.ensemble.world.on({ at: planned.delay }, () => this.#strikeArmed(planned, roles));
   }
 
-  #strikeArmed(planned: Planned, copy: string | undefined): void {
+  #strikeArmed(planned: Planned, roles: TriggerRoles): void {
     if (!this.#armed.has(planned)) return;
     const { when, fault } = planned;
     const hasStruck = (one: ControlFault | undefined): boolean =>
-      one !== undefined && this.strike(one, when, copy).length > 0;
+      one !== undefined && this.strike(one, when, roles).length > 0;
     if (hasStruck(fault) || hasStruck(this.#atAnyServer(planned))) this.#armed.delete(planned);
     // An election may be under way, or the client may be reconnecting.
-    else this.ensemble.world.on({ at: RETRY_MS }, () => this.#strikeArmed(planned, copy));
+    else this.ensemble.world.on({ at: RETRY_MS }, () => this.#strikeArmed(planned, roles));
   }
 
   /** A cut at a client's reply, for a client that has picked another server than the schedule names. */

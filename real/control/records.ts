@@ -38,6 +38,8 @@ export const HOLDER = "holder";
 export const ANY = "any";
 /** As the `to` of a trigger: counts over all copies of the command. In its fault: the copy that has got that reply. */
 export const COPY = "copy";
+/** As the `to` of a `slow` at a request: the followers that have a client, except the one that gets the request. */
+export const READERS = "readers";
 export const FAULTS_MAX = 1000;
 /** One day. Node's timers fire at once beyond 24 days. */
 const MILLIS_MAX = 86_400_000;
@@ -74,7 +76,20 @@ export function plannedSchema(hosts: Hosts): Schema<Planned> {
     });
   const { servers, clients, processes } = hosts;
   const withCopy = { servers, clients: [...clients, COPY], processes: [...processes, COPY] };
-  return v.lazy((input) => schemaFor(Object(input).when?.to === COPY && processes.length > 0 ? withCopy : hosts));
+  const atRequest = checked(schemaFor({ ...withCopy, servers: [...servers, READERS] }), ({ when }) =>
+    "says" in when && withCopy.clients.includes(when.from ?? "") && when.to === undefined
+      ? undefined
+      : `"${READERS}" needs the trigger of a request: "says", and a client in "from"`,
+  );
+  return v.lazy((input) => {
+    const { when, fault } = Object(input) as { readonly when?: { readonly to?: unknown }; readonly fault?: unknown };
+    if (processes.length === 0) return schemaFor(hosts);
+    return lagsReaders(Object(fault)) ? atRequest : schemaFor(when?.to === COPY ? withCopy : hosts);
+  });
+}
+
+export function lagsReaders(fault: ControlFault): boolean {
+  return fault.kind === "slow" && fault.to === READERS;
 }
 
 export function isAtCopy(when: When): when is PacketPoint & { readonly to: typeof COPY } {
@@ -82,6 +97,7 @@ export function isAtCopy(when: When): when is PacketPoint & { readonly to: typeo
 }
 
 export function describeFault(fault: ControlFault): string {
+  if (fault.kind === "slow" && fault.to === READERS) return describeFault({ ...fault, to: "the readers' followers" });
   if ("host" in fault && ["followers", "servers"].includes(fault.host))
     return describeFault({ ...fault, host: `every ${fault.host.slice(0, -1)}` });
   return fault.kind === "expire"
@@ -90,10 +106,15 @@ export function describeFault(fault: ControlFault): string {
 }
 
 export function describePlanned({ when, delay, fault }: Planned): string {
-  const trigger = "logs" in when && when.process === ANY ? { ...when, process: "any client" } : when;
   const [named] = resolveRoles(fault, (name) => [name === COPY ? "that copy" : name]);
   const later = delay === undefined ? "" : `, and ${delay} ms more`;
-  return `${formatWhen(isAtCopy(when) ? { ...when, to: "any copy" } : trigger)}${later}, ${describeFault(named!)}`;
+  return `${formatWhen(withRolesNamed(when))}${later}, ${describeFault(named!)}`;
+}
+
+function withRolesNamed(when: When): When {
+  if ("logs" in when && when.process === ANY) return { ...when, process: "any client" };
+  if ("says" in when && when.from === COPY) return { ...when, from: "any copy" };
+  return isAtCopy(when) ? { ...when, to: "any copy" } : when;
 }
 
 /** One record for each host that a role stands for; none if a role is vacant. */
