@@ -12,6 +12,7 @@ import { withoutAliases } from "../core/client/addresses.ts";
 import type { ClientTlsOptions } from "./client-tls.ts";
 import type { Dialling } from "./host/tcp.ts";
 import { joinAddress } from "./host/tcp.ts";
+import { SrvRecords, withoutDot } from "./srv-records.ts";
 import { serverName } from "./tls/server-name.ts";
 
 /** How a client on Node finds and reaches servers. */
@@ -28,7 +29,7 @@ export interface ClientDiallingOptions {
   readonly lookup?: LookupFunction | undefined;
   /**
    * Resolves an SRV record. If it fails, finds no server or takes over 500 ms, its last answer is used.
-   * Default: `dns.promises.resolveSrv`.
+   * Default: a resolver with the servers of `node:dns`, which applies no search domains.
    */
   readonly resolveSrv?: ((name: string) => Promise<readonly dns.SrvRecord[]>) | undefined;
 }
@@ -41,20 +42,14 @@ export interface SocketObserver {
 
 type SocketOptions = Parameters<NonNullable<Dialling["open"]>>[2];
 
-/** Milliseconds after which an attempt uses an SRV record's last answer. A later answer serves the next attempt. */
-const SRV_WAIT = 500;
-
-const withoutDot = (name: string): string => name.replace(/\.$/, "");
-
 /** `resolved` gets an address of each name that is looked up. */
 export function clientDialling(
   options: Omit<ClientDiallingOptions, "tls"> & { readonly tls?: (() => ClientTlsOptions) | undefined },
   addresses: Addresses,
   resolved?: Map<string, string>,
-): Dialling {
+): Dialling & { close(): void } {
   const resolve: LookupFunction = options.lookup ?? ((name, how, done) => dns.lookup(name, how, done));
-  const resolveSrv = options.resolveSrv ?? ((name) => dns.promises.resolveSrv(name));
-  const lastRecords = new Map<string, readonly dns.SrvRecord[]>();
+  const srv = new SrvRecords(options.resolveSrv);
 
   /** Node tries the addresses that it gets until one takes the connection, and alternates between their families. */
   const lookupFor =
@@ -75,23 +70,15 @@ export function clientDialling(
     socket.on("connectionAttempt", (ip: string, port: number) => {
       if (path === addresses.path) addresses.fallBack(joinAddress(ip, port));
     });
-  const refresh = async (name: string): Promise<void> => {
-    // The target "." says that there is no such service.
-    const usable = (await resolveSrv(name)).filter((one) => withoutDot(one.name) !== "" && one.port > 0);
-    if (usable.length === 0) throw new Error(`${name} has no SRV record`);
-    lastRecords.set(name, usable);
-  };
-  const recordsOf = async (name: string): Promise<readonly dns.SrvRecord[]> => {
-    await new Promise((proceed, fail) => {
-      const isKnown = lastRecords.has(name);
-      if (isKnown) setTimeout(proceed, SRV_WAIT).unref();
-      refresh(name).then(proceed, isKnown ? proceed : fail);
-    });
-    return lastRecords.get(name)!;
-  };
-  const connectByRecord = (socket: Socket, name: string, onLocated?: (host: string) => void): Socket => {
+  const connectByRecord = (
+    socket: Socket,
+    name: string,
+    tcp: object = {},
+    onLocated?: (host: string) => void,
+  ): Socket => {
     const { path } = addresses;
-    recordsOf(name)
+    srv
+      .of(name)
       .then((records) => {
         if (socket.destroyed || path !== addresses.path) return;
         const targets = records.map((one) => ({
@@ -100,7 +87,7 @@ export function clientDialling(
         }));
         const { name: host, port } = addresses.choose(targets)[0]!;
         onLocated?.(withoutDot(host));
-        tracked(socket).connect({ host, port, lookup: lookupFor(port) });
+        tracked(socket).connect({ ...tcp, host, port, lookup: lookupFor(port) });
       })
       .catch((error: Error) => socket.destroy(error));
     return socket;
@@ -112,13 +99,14 @@ export function clientDialling(
   const openSecure = (host: string, port: number, secure: ClientTlsOptions): tls.TLSSocket => {
     if (port !== 0)
       return tracked(tls.connect({ servername: serverName(host), ...secure, host, port, lookup: lookupFor(port) }));
-    const plain = new net.Socket();
+    // Node applies the options for TCP only to a socket that it makes itself.
+    const plain = new net.Socket().setNoDelay(true);
     let located = host;
     // For a target that is an address, Node would verify the name "localhost".
     const checkServerIdentity: typeof tls.checkServerIdentity = (_name, certificate) =>
       (secure.checkServerIdentity ?? tls.checkServerIdentity)(secure.servername || located, certificate);
     const socket = tls.connect({ ...secure, checkServerIdentity, socket: plain });
-    connectByRecord(plain, host, (target) => {
+    connectByRecord(plain, host, secure, (target) => {
       located = target;
       const name = secure.servername ?? serverName(target);
       // The name is known only now, and the handshake waits for `plain`. Node's types lack this method.
@@ -132,5 +120,5 @@ export function clientDialling(
     secure[ON_SOCKET]?.(socket);
     return socket;
   };
-  return options.tls === undefined ? { open: openPlain } : { tls: { connect } };
+  return { ...(options.tls === undefined ? { open: openPlain } : { tls: { connect } }), close: () => srv.close() };
 }

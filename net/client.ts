@@ -91,7 +91,10 @@ export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
     return {
       ...NODE_HOOKS,
       run: (f) => host.run(f),
-      close: () => void host.close(),
+      close() {
+        dialling.close();
+        void host.close();
+      },
       yield: (f) => void setImmediate(f),
       secure: Boolean(tls),
       resolved,
