@@ -75,7 +75,9 @@ export class ApplyStage implements TreeListener {
       time: request.time,
       type: txn.type,
     };
+    const { added, removed } = tree.ttlChanges;
     const result = tree.apply(header, txn, this.#state.watches.isEmpty ? NO_LISTENER : this);
+    this.#countTtlNodes(added, removed);
     stats.onApplied?.(header, txn);
     stats.applyLatency.addElapsed(cx.wall - request.time);
     if (result.err === Code.OK) this.#countWrite(txn, result.node);
@@ -135,6 +137,8 @@ export class ApplyStage implements TreeListener {
     this.#replies.end();
     const latency = cx.now - request.receivedAt;
     this.#state.stats.latency(latency, request.txn !== undefined);
+    // As in Apache, a write that has failed does not count, unless it is a multi.
+    if (request.txn?.type !== OpCode.error) this.#state.stats.ops.add(request.type);
     origin.replied(request.xid, request.type, zxid, latency);
   }
 
@@ -165,6 +169,13 @@ export class ApplyStage implements TreeListener {
       default:
         txn satisfies never;
     }
+  }
+
+  #countTtlNodes(addedBefore: number, removedBefore: number): void {
+    const { tree, stats } = this.#state;
+    const { added, removed } = tree.ttlChanges;
+    if (added > addedBefore) stats.count("ttl_node_created_count", added - addedBefore);
+    if (removed > removedBefore) stats.count("ttl_node_deleted_count", removed - removedBefore);
   }
 
   #countWrite(txn: Txn | SubTxn, node: NodeRef): void {

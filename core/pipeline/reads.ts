@@ -137,6 +137,7 @@ export class Reads {
     const size = this.#replies.end();
     const latency = cx.now - receivedAt;
     this.#state.stats.latency(latency, false);
+    this.#state.stats.ops.add(type);
     origin.replied(xid, type, zxid, latency);
     if (err === TOO_MANY_WATCHES) this.#onTooManyWatches(cx, origin, early !== 0);
     return size;
@@ -152,6 +153,7 @@ export class Reads {
   refuse(cx: Context, origin: Origin, xid: number, type: number, zxid: Zxid, err: number): void {
     this.#replies.begin(cx, origin.conn, xid, zxid, err);
     this.#replies.end();
+    if (err === Code.OK) this.#state.stats.ops.add(type);
     origin.replied(xid, type, zxid, 0);
   }
 

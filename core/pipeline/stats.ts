@@ -2,6 +2,7 @@
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { Txn, TxnHeader } from "../protocol/txns.ts";
+import { OpCounts } from "./op-counts.ts";
 import { SlowLog } from "./slow-log.ts";
 import { NAMESPACE_LENGTH_MAX, NAMESPACES_MAX, NamespaceSummaries, Summary, detached } from "./summary.ts";
 
@@ -54,6 +55,8 @@ export class ServerStats {
   readonly #namespaces = new Set<string>();
   readonly summaries: Map<string, Summary> = new Map();
   readonly totals: Totals = new Totals();
+  /** @internal */
+  readonly ops: OpCounts = new OpCounts();
   readonly reads: NamespaceSummaries = new NamespaceSummaries();
   readonly writes: NamespaceSummaries = new NamespaceSummaries();
   readonly batchSize: Summary = this.summary("sync_processor_batch_size");
@@ -146,7 +149,7 @@ export class ServerStats {
     this.#namespaces.clear();
     this.slow.count = 0;
     Object.assign(this.totals, new Totals());
-    for (const each of [...this.summaries.values(), this.reads, this.writes]) each.reset();
+    for (const each of [...this.summaries.values(), this.reads, this.writes, this.ops]) each.reset();
   }
 
   #forget(): void {

@@ -297,6 +297,10 @@ export class DataTree implements CursorSource {
   ttls(): IterableIterator<NodeRef> {
     return this.#state.owners.ttls();
   }
+  /** @internal How many TTL nodes this tree has ever gained and lost. */
+  get ttlChanges(): { readonly added: number; readonly removed: number } {
+    return this.#state.owners.ttlChanges;
+  }
 
   // ---- digest
 

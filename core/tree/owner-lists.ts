@@ -26,6 +26,7 @@ export class OwnerLists {
   /** The next node of each iteration of {@link slicesOf} that is in progress. */
   readonly #sliceCursors: { at: NodeRef }[] = [];
   ephemeralCount = 0;
+  readonly ttlChanges: { added: number; removed: number } = { added: 0, removed: 0 };
 
   constructor(table: NodeTable, options: OwnerOptions) {
     this.#table = table;
@@ -40,6 +41,7 @@ export class OwnerLists {
     const kind = this.kindOf(n);
     if (kind === OwnerKind.none) return;
     if (kind === OwnerKind.session) this.ephemeralCount++;
+    if (kind === OwnerKind.ttl) this.ttlChanges.added++;
     const first = this.#first(n, kind);
     this.#table.setInt(n, OWNER_NEXT, first);
     this.#table.setInt(n, OWNER_PREVIOUS, NO_NODE);
@@ -51,6 +53,7 @@ export class OwnerLists {
     const kind = this.kindOf(n);
     if (kind === OwnerKind.none) return;
     if (kind === OwnerKind.session) this.ephemeralCount--;
+    if (kind === OwnerKind.ttl) this.ttlChanges.removed++;
     const next = this.#table.ref(n, OWNER_NEXT);
     const previous = this.#table.ref(n, OWNER_PREVIOUS);
     if (this.#cursor === n) this.#cursor = next;

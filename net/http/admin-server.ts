@@ -12,6 +12,7 @@ import { crossOriginCheck } from "./cross-origin.ts";
 import { sendJson } from "./json.ts";
 import { reply } from "./listener.ts";
 import type { Handler } from "./listener.ts";
+import { SHED_COMMAND } from "./shed-command.ts";
 import { memberOrigins, STATUS_COMMAND, statusPage } from "./status-page.ts";
 import { TOP_COMMAND } from "./top-command.ts";
 
@@ -21,7 +22,7 @@ export function adminHandler(instance: Instance, settings: AdminSettings, addres
   const auth = new AuthProviders(instance.config.server.auth);
   const checkOrigin = crossOriginCheck(settings, address);
   const members = memberOrigins(settings);
-  const commands = [...COMMANDS, STATUS_COMMAND, TOP_COMMAND, ...backupCommands(settings)];
+  const commands = [...COMMANDS, STATUS_COMMAND, TOP_COMMAND, SHED_COMMAND, ...backupCommands(settings)];
   const index = commands
     .map(({ names: [name] }) => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`)
     .sort()

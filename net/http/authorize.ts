@@ -1,6 +1,6 @@
 /**
- * Who may take a snapshot or restore one. As in Apache, the caller needs all permissions on `/` (Java:
- * Commands.handleAuthorization). An open `/` proves nothing, so then the ACLs of the other nodes count too.
+ * Who may take a snapshot, restore one, or shed connections. As in Apache, the caller needs all permissions on `/` (Java:
+ * Commands.handleAuthorization). An open `/` proves nothing, so for the data the ACLs of the other nodes then count too.
  * Every function throws {@link CommandError}.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";

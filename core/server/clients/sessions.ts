@@ -156,6 +156,7 @@ export class ClientSessions {
     const { sessions } = this.#state!;
     const session = sessions.createLocal(link.timeout, cx.now);
     this.#bind(link, session, sessions.local.get(session));
+    this.#stats.ops.add(OpCode.createSession);
     this.#accept(cx, link);
     link.packetsSent++;
   }
@@ -213,6 +214,7 @@ export class ClientSessions {
     this.#stats.inProcess--;
     if (link.closed || link.phase !== "connecting") return;
     this.#stats.latency(cx.now - request.receivedAt, true);
+    this.#stats.ops.add(OpCode.createSession);
     this.#accept(cx, link);
     link.replied(0, OpCode.createSession, request.zxid, cx.now - request.receivedAt);
     this.#connections.release(cx, link, Hold.connecting);

@@ -3,6 +3,8 @@
  * printed from it. A value that this server does not measure is absent. Java: ServerMetrics, registerMetrics.
  */
 import type { Millis } from "../../actor.ts";
+import { COUNTED_OPS } from "../../pipeline/op-counts.ts";
+import type { OpCode } from "../../protocol/op-codes.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
 import { quantile, Summary } from "../../pipeline/summary.ts";
@@ -62,6 +64,9 @@ function counter(
   read: Metric["read"] = ({ stats }) => stats.counters.get(name) ?? 0,
 ): Metric {
   return { name, type: "counter", help, read };
+}
+function opCounter(name: string, help: string, types: readonly OpCode[]): Metric {
+  return counter(`op_count_${name}`, help, ({ stats }) => stats.ops.sumOf(types));
 }
 function summary(
   name: string,
@@ -254,6 +259,12 @@ export const METRICS: readonly Metric[] = [
   counter("outstanding_changes_queued", "node changes prepared", ({ stats }) => stats.totals.changesQueued),
   counter("outstanding_changes_removed", "prepared node changes applied", ({ stats }) => stats.totals.changesRemoved),
   counter("sync_processor_request_queued", "transactions logged", ({ stats }) => stats.batchSize.sum),
+  opCounter("total", "all requests that op_count_* counts", Object.values(COUNTED_OPS).flat()),
+  ...Object.entries(COUNTED_OPS).map(([name, types]) =>
+    opCounter(name, `${name} requests of this server's clients`, types),
+  ),
+  counter("ttl_node_created_count", "TTL nodes created"),
+  counter("ttl_node_deleted_count", "TTL nodes deleted or expired"),
   counter("digest_mismatches_count", "transactions after which the tree digest was wrong"),
   counter("unrecoverable_error_count", "always 0, because such an error ends the process"),
   counter("disk_full_count", "times the log's disk was full (not in Apache)"),
