@@ -29,7 +29,7 @@ export interface ClientDiallingOptions {
   readonly lookup?: LookupFunction | undefined;
   /**
    * Resolves an SRV record. If it fails, finds no server or takes over 500 ms, its last answer is used.
-   * Default: a resolver with the servers of `node:dns`, which applies no search domains.
+   * Default: as `dns.promises.resolveSrv`, which applies no search domains.
    */
   readonly resolveSrv?: ((name: string) => Promise<readonly dns.SrvRecord[]>) | undefined;
 }

@@ -8,6 +8,8 @@ const SRV_WAIT = 500;
 
 export const withoutDot = (name: string): string => name.replace(/\.$/, "");
 
+const isBound = (f: object): boolean => Function.prototype.toString.call(f).includes("[native code]");
+
 export class SrvRecords {
   readonly #resolve: (name: string) => Promise<Records>;
   readonly #last = new Map<string, Records>();
@@ -40,6 +42,8 @@ export class SrvRecords {
   }
 
   async #query(name: string): Promise<Records> {
+    // Node's own function is a bound one. A cache or a stub that the application has put in its place still applies.
+    if (!isBound(dns.promises.resolveSrv)) return dns.promises.resolveSrv(name);
     const resolver = new dns.promises.Resolver();
     // The application may have set other servers than the system's.
     const servers = dns.promises.getServers();

@@ -110,6 +110,24 @@ test.concurrent.each([
   },
 );
 
+// Clients pick their servers at random, so the default runs miss the reader's follower once in 100,000 campaigns.
+fullTest.concurrent("chaos finds a stale read of kazoo, and its twin with sync passes", { timeout }, async () => {
+  const options = ["--faults", "lagging-reader", "--repeat", "0", "--out", path.join(directory, "stale")];
+  const chaos = (version: string) =>
+    run(process.execPath, [COMMAND, "chaos", ...options, "--", ...pytest("test_stale_read.py"), version], {
+      env,
+      timeout,
+    });
+  expect(await chaos("naive")).toMatchObject({
+    code: 1,
+    output: expect.stringContaining("the worker has missed a job"),
+  });
+  expect(await chaos("correct")).toMatchObject({
+    code: 0,
+    output: expect.stringMatching(/Faults struck: \d+ lagging-reader/),
+  });
+});
+
 fullTest.concurrent(
   "chaos finds two Curator LeaderLatch leaders after an outage (CURATOR-696)",
   { timeout },

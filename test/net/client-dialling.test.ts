@@ -10,6 +10,7 @@ import { connect } from "../../net/client.ts";
 import type { ConnectOptions } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
+import { freePort } from "../../real/servers/free-port.ts";
 import { connectResponse } from "../support/client-bench.ts";
 import { testWith } from "../support/features.ts";
 import { listen } from "./loopback.ts";
@@ -235,6 +236,19 @@ testWith("IPv6 on loopback")("the client connects to an IPv6 address that is wri
   const probe = await startServer({ clientPort: 0, clientPortAddress: "::1", dataDir: path.join(directory, "six") });
   onTestFinished(() => probe.stop());
   await client(`[::1]:${probe.clientPort}`);
+});
+
+test("a TLS connection through an SRV record has the same socket options as any other", async () => {
+  const resolveSrv = async () => [{ name: "127.0.0.1", port: server.secureClientPort!, weight: 0, priority: 0 }];
+  const [dial, noDelay] = [vi.spyOn(net.Socket.prototype, "connect"), vi.spyOn(net.Socket.prototype, "setNoDelay")];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const localPort = await freePort();
+  await client("_zk._tcp.example", {
+    tls: { ...identity("client.pem"), localAddress: "127.0.0.1", localPort },
+    resolveSrv,
+  });
+  const socket = dial.mock.contexts.at(-1);
+  expect([socket.localPort, noDelay.mock.contexts.includes(socket)]).toEqual([localPort, true]);
 });
 
 test("TLS takes Node's options: the server must be trusted, and the client can present a certificate", async () => {

@@ -1,4 +1,5 @@
 /** What `vivarium chaos` finds, whom it blames, and which evidence it keeps. */
+import path from "node:path";
 import { expect, test } from "vitest";
 import { CLIENT, CONNECT, invoke } from "./invoke.ts";
 import { fullTest } from "../../support/size.ts";
@@ -86,6 +87,33 @@ fullTest.concurrent("chaos: down-at-start keeps a command from its first session
   const run = invoke(t, flags("--faults down-at-start --runs 1 --session-timeout 2000"), script);
   expect(await run.ends(0)).toContain("Faults struck: 1 down-at-start.");
   expect(JSON.parse(run.read("out", "report.json")).notes).toEqual([expect.stringContaining("--faults crash")]);
+});
+
+/** A session on the leader writes, and one on a follower then reads. The lag is a second. */
+const readAtFollower = (beforeRead) => `
+  const { servers, leader } = await api("/state");
+  const at = (isLeader) => connect(ZOOKEEPER_HOSTS.split(",")[servers.findIndex(({ name }) => (name === leader) === isLeader)]);
+  const [writer, reader] = [await at(true), await at(false)];
+  await writer.create("/job");
+  await sleep(300);
+  ${beforeRead}
+  if (!(await reader.exists("/job"))) console.log("a stale read", process.exitCode = 1);`;
+
+test.concurrent("chaos: lagging-reader finds a stale read, whose fix passes the saved schedule", async (t) => {
+  const stale = invoke(t, flags("--servers 3 --faults lagging-reader --runs 3"), readAtFollower(""));
+  expect(await stale.ends(1)).toMatch(/FAILED.*1 lagging-reader[^]*a stale read/);
+  const [{ directory }] = JSON.parse(stale.read("out", "report.json")).failures;
+  const { faults } = JSON.parse(stale.read("out", path.basename(directory), "schedule.json"));
+  const output = await invoke(t, flags("--servers 3 --runs 1"), readAtFollower('await reader.sync("/");'), faults).ends(
+    0,
+  );
+  expect(output).toContain("Faults struck: 1 lagging-reader.");
+  expect(output).not.toContain("--faults lagging-reader");
+});
+
+test.concurrent("chaos: a pass in which clients used different servers names lagging-reader as untested", async (t) => {
+  const run = invoke(t, flags("--servers 3 --faults none --runs 1"), readAtFollower('await reader.sync("/");'));
+  expect(await run.ends(0)).toMatch(/Note: clients used different servers.*--faults lagging-reader/);
 });
 
 fullTest.concurrent("chaos: the first failure is kept and shown when shrinking moves to another bug", async (t) => {

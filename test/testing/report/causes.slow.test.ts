@@ -178,3 +178,23 @@ test.each(["enters the loop", "learns: ann's session 1.0 expires", "reconnects",
     }
   },
 );
+
+test("a stale read: the lag between two servers, although the reader has had many faults of its own", async () => {
+  const causes = await causesOf((world) => {
+    const { leader } = world;
+    const follower = world.servers.find((name) => name !== leader);
+    const main = async ({ connect, sleep, run }) => {
+      const [reader, writer] = [
+        await connect({ hosts: `${follower}:2181` }),
+        await connect({ hosts: `${leader}:2181` }),
+      ];
+      if (run < 3) world.loseReply("ann");
+      else world.strike({ kind: "slow", from: leader, to: follower, by: 350, lasts: 1000 });
+      await sleep(10);
+      await writer.create(`/node-${run}`);
+      expect(await reader.exists(`/node-${run}`)).toBeTruthy();
+    };
+    world.process("ann", main, { restartAfter: 100 });
+  });
+  expect(causes).toEqual(expect.arrayContaining(matching(/^Latency from/, /exists on \/node-3: NONODE/)));
+});

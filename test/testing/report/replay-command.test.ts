@@ -1,6 +1,7 @@
 import path from "node:path";
 import { expect, test } from "vitest";
 import { shellQuote } from "../../../core/base/printable.ts";
+import { optionsIn } from "../../../testing/platform/runner-options.ts";
 import { replayCommand } from "../../../testing/report/replay-command.ts";
 
 const LINUX = { argv: [], execArgv: [], platform: "linux" } as const;
@@ -25,6 +26,16 @@ test("jest is told not to take a path with parentheses for a pattern", () => {
   const commandFor = (file) => replayCommand("a.json", { runner: "jest", file: path.resolve(file) }, LINUX);
   expect(commandFor("app/(shop)/a.test.js")).toMatch(/ jest --runTestsByPath 'app\/\(shop\)\/a.test.js'$/);
   expect(commandFor("app/a.test.js")).toMatch(/ jest app\/a.test.js$/);
+});
+
+test.each([
+  ["jest", "node bin/jest.js -i --config e2e.json lock -t x", "--config e2e.json"],
+  ["jest", "jest --selectProjects a b --ci --rootDir=app lock", "--selectProjects a b --rootDir=app"],
+  ["vitest", "node .bin/vitest run --project a --project=b -r app lock --bail 1", "--project a --project=b -r app"],
+  ["vitest", "tsc --project . && vitest run && eslint -c rules.js", ""],
+  ["vitest", "node vitest/dist/workers/forks.js", undefined],
+])("of the %s command %s, a replay keeps: %s", (runner, command, kept) => {
+  expect(optionsIn(command.split(" "), runner)?.join(" ")).toBe(kept);
 });
 
 test("a script is rerun with its options and arguments", () => {

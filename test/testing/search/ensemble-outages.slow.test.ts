@@ -60,15 +60,18 @@ test.each([
   expect(warnings).toEqual([expect.stringMatching(/^ann gave up in an outage of ZooKeeper/)]);
 });
 
-test.each([
-  ["an assertion", () => assert.fail("wrong"), "AssertionError"],
-  ["a soft assertion", () => expect.soft(1).toBe(2), "AssertionError"],
-  ["a programming error", ({ missing }) => missing.close(), "TypeError"],
-])("%s in the outage fails the test", async (_, onFailure, name) => {
-  expect(await messageOf(simulate(OPTIONS, registering(onFailure)))).toContain(`ann fails: ${name}`);
+test("a programming error in the outage fails the test", async () => {
+  expect(
+    await messageOf(
+      simulate(
+        OPTIONS,
+        registering(({ missing }) => missing.close()),
+      ),
+    ),
+  ).toContain("ann fails: TypeError");
 });
 
-test("a property that is violated in the outage fails the test", async () => {
+test("a property that is violated in the outage and stays so fails the test", async () => {
   const run = simulate(OPTIONS, (world) => {
     let failures = 0;
     always(world, "less than a minute", () => failures < 2);
