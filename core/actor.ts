@@ -56,7 +56,7 @@ export interface FileEntry {
 export interface InspectedFile {
   readonly file: FileName;
   readonly state: "intact" | "removed" | "replaced" | "unknown";
-  /** Since the last inspection, another process has put a snapshot here with the same contents. It is intact. */
+  /** Another process has put this snapshot here, with the same contents. It is intact, and reported however old it is. */
   readonly isCopy?: boolean;
 }
 /** @internal What other processes have done to a server's files. */

@@ -73,6 +73,8 @@ export interface RoleHost {
   readonly committedLog: CommittedLog;
   /** The tree came from a snapshot that is ahead of the log. */
   readonly isTreeFuzzy?: boolean;
+  /** @internal An operator has unpacked a backup among this server's files. */
+  readonly holdsBackup?: boolean;
   readonly replies: Replies;
   readonly prng: Prng;
 

@@ -5,6 +5,7 @@ import { promisify } from "node:util";
 import type { DiskError, FileEntry } from "../../core/actor.ts";
 import { makeDirectories, syncDirectory } from "../directories.ts";
 import { flagsForSync, isWindows, lacksDirectorySync } from "../platform.ts";
+import { inTurn } from "./in-turn.ts";
 
 type Failure = NodeJS.ErrnoException | undefined;
 
@@ -119,8 +120,12 @@ async function moveAcross(from: string, to: string): Promise<void> {
   }
 }
 
-/** Files only, in code-unit order. A missing directory is empty. */
-export function listDirectory(directory: string, then: (error: Failure, files: FileEntry[]) => void): void {
+/** Files only, in code-unit order. A missing directory is empty. `atOnce` limits the threads that it takes. */
+export function listDirectory(
+  directory: string,
+  then: (error: Failure, files: FileEntry[]) => void,
+  atOnce: number = Infinity,
+): void {
   fs.readdir(directory, (listError, names) => {
     if (listError) return then(listError.code === "ENOENT" ? undefined : listError, []);
     const files: FileEntry[] = [];
@@ -132,13 +137,28 @@ export function listDirectory(directory: string, then: (error: Failure, files: F
         files.sort((a, b) => (a.name < b.name ? -1 : 1)),
       );
     if (missing === 0) return finish();
-    for (const name of names) {
+    const statNext = (): void => {
+      const name = names.pop()!;
       fs.stat(path.join(directory, name), (error, stat) => {
         // Skip directories, and files that were removed since the listing.
         if (!error && stat.isFile()) files.push({ name, size: stat.size });
         else if (error && error.code !== "ENOENT") failure ??= error;
         if (--missing === 0) finish();
+        else if (names.length > 0) statNext();
       });
-    }
+    };
+    for (let started = 0; started < atOnce && names.length > 0; started++) statNext();
   });
+}
+
+/** As {@link listDirectory}, on the one thread that the calls below `root` share. */
+export function listInTurn(root: string, directory: string, then: (error: Failure, files: FileEntry[]) => void): void {
+  const list = (endTurn: () => void): void => {
+    const listed: typeof then = (error, files) => {
+      endTurn();
+      then(error, files);
+    };
+    listDirectory(directory, listed, 1);
+  };
+  void inTurn(root, () => new Promise<void>(list));
 }

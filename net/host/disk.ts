@@ -12,7 +12,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../core/actor.ts";
+import type { DirectoryName, DiskOp, DiskOutcome, FileEntry, FileName } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
 import { SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
 import { isWindows } from "../platform.ts";
@@ -20,6 +20,7 @@ import {
   closeFile,
   diskError,
   listDirectory,
+  listInTurn,
   moveFile,
   readAll,
   removeFile,
@@ -27,7 +28,6 @@ import {
   writeAll,
 } from "./disk-calls.ts";
 import { DirectAppender } from "./disk-direct.ts";
-import { inTurn } from "./in-turn.ts";
 import type { Inventory } from "./inventory.ts";
 
 export interface Volumes {
@@ -202,14 +202,12 @@ export class Disk {
 
   list(op: DiskOp, directory: DirectoryName): void {
     this.#exclusively(this.#busyIn(directory), (finish) => {
-      const list = (endTurn: () => void): void =>
-        listDirectory(this.#path(directory), (error, files) => {
-          endTurn();
-          finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
-        });
-      // Each `dirs` of a monitor lists the snapshots.
-      if (directory === SNAPSHOT_DIRECTORY) void inTurn(this.#volumes.data, () => new Promise<void>(list));
-      else list(() => {});
+      const listed = (error: NodeJS.ErrnoException | undefined, files: FileEntry[]): void =>
+        finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
+      const { data, log } = this.#volumes;
+      // Each `dirs` of a monitor lists the snapshots. If they are beside the log, a stall delays the writes anyway.
+      if (directory === SNAPSHOT_DIRECTORY && data !== log) listInTurn(data, this.#path(directory), listed);
+      else listDirectory(this.#path(directory), listed);
     });
   }
 

@@ -56,6 +56,8 @@ export class Inventory {
   /** The names whose change is in progress, and those that have changed since the last inspection began. */
   readonly #changing = new Set<FileName>();
   #changed = new Set<FileName>();
+  /** The snapshots of the ledger that another process has written, with the same contents. */
+  readonly #copies = new Set<FileName>();
   /** The snapshots that were found to differ, so that they are read again only after another change. */
   readonly #different = new Map<FileName, FileStat>();
   #last: Inspection | undefined;
@@ -97,6 +99,7 @@ export class Inventory {
     if (!isRecorded(file)) return;
     if (file === REWRITE_NOTE) this.sums.onHistoryRewritten();
     this.#different.delete(file);
+    this.#copies.delete(file);
     this.#changing.delete(file);
     this.#changed.add(file);
     if (result === "written") this.#record(file);
@@ -147,7 +150,7 @@ export class Inventory {
     ]);
     // It has come back between the two calls, and may be another file.
     for (const [file, state] of states) if (state === "removed" && listed?.has(file)) states.set(file, "replaced");
-    const copies = await this.#adoptCopies(listed, states);
+    await this.#adoptCopies(listed, states);
     for (const file of this.#changed) {
       listed?.delete(file);
       if (this.#ledger.has(file) || this.#changing.has(file)) states.set(file, "intact");
@@ -158,7 +161,9 @@ export class Inventory {
       : [...Array.from(states, ([file, state]) => ({ file, state })), ...this.#unknown];
     this.#unknown = own.filter(({ state }) => state === "unknown");
     if (own.some(({ state }) => state === "removed" || state === "replaced")) this.#listed = undefined;
-    const files = own.map((one) => (copies.has(one.file) ? { ...one, isCopy: true } : one));
+    const files = own.map((one) =>
+      one.state === "intact" && this.#copies.has(one.file) ? { ...one, isCopy: true } : one,
+    );
     return (this.#last = { kind: "inspected", files: [...files, ...hostFiles], directories: directories.flat() });
   }
 
@@ -170,6 +175,7 @@ export class Inventory {
     for (const file of removed) {
       this.#ledger.delete(file);
       this.#different.delete(file);
+      this.#copies.delete(file);
     }
     // A purge may have taken many old snapshots at the same time, and the last ones are remembered.
     for (const { file } of snapshotsIn(entriesFor(removed.map((file) => ({ file })))).toReversed())
@@ -220,17 +226,16 @@ export class Inventory {
     return "intact";
   }
 
-  /** Returns the snapshots that were replaced, or have returned, with the same contents. Their `states` become intact. */
-  async #adoptCopies(listed: Iterable<FileName> | undefined, states: Map<FileName, State>): Promise<Set<FileName>> {
-    const copies = new Set<FileName>();
+  /** Finds the snapshots that were replaced, or have returned, with the same contents. Their `states` become intact. */
+  async #adoptCopies(listed: ReadonlySet<FileName> | undefined, states: Map<FileName, State>): Promise<void> {
     for (const file of listed ?? this.#unknown.map((one) => one.file)) {
       const isOther = !this.#ledger.has(file) || states.get(file) === "replaced";
       if (!isOther || (await this.#hasOwnContents(file)) !== true) continue;
-      copies.add(file);
+      this.#copies.add(file);
       states.set(file, "intact");
     }
-    this.#unknown = this.#unknown.filter(({ file }) => !copies.has(file));
-    return copies;
+    this.#unknown = this.#unknown.filter(({ file }) => !this.#copies.has(file));
+    for (const file of this.#copies) if (!states.has(file) && listed?.has(file) !== false) states.set(file, "intact");
   }
 
   /**

@@ -95,13 +95,6 @@ describe("a single server", () => {
       replace(filesOf(site, "snapshot.")[0]);
     },
     "a byte of its snapshot is changed in place": (site) => flipByte(filesOf(site, "snapshot.")[0]),
-    "a copy of its snapshot takes the place of all its files": (site) => {
-      const [snapshot] = filesOf(site, "snapshot.");
-      replace(snapshot);
-      filesOf(site, "")
-        .filter((file) => file !== snapshot)
-        .forEach(remove);
-    },
     "a later snapshot appears": (site) => site.write("data/version-2/snapshot.ffff", "other"),
     "an older copy takes the place of its directory": (site) => {
       fs.cpSync(site.path("data/version-2"), site.path("copy"), { recursive: true });

@@ -125,29 +125,32 @@ posix.each(JOBS)("on three members under writes, $name costs $costs", async ({ c
   await expectAfterKill();
 });
 
-test("a stalled dataDir holds one thread, whatever monitors ask, and writes go on", async () => {
-  const { site, zk } = await withNodes(1, "dataLogDir=./log", ...ADMIN);
-  const stalled = [];
-  const restore = () => {
-    vi.restoreAllMocks();
+test.each(["stat statfs readdir open", "stat"])(
+  "a dataDir that stalls in %s holds one thread, and writes go on",
+  async (calls) => {
+    const { site, zk } = await withNodes(1, "dataLogDir=./log", ...ADMIN);
+    const stalled = [];
+    const restore = () => {
+      vi.restoreAllMocks();
+      syncBuiltinESMExports();
+      for (const resume of stalled.splice(0)) resume();
+    };
+    onTestFinished(restore);
+    for (const module of [fs, fs.promises])
+      for (const name of calls.split(" ")) {
+        const call = module[name];
+        vi.spyOn(module, name).mockImplementation((...args) =>
+          String(args[0]).startsWith(site.path("data"))
+            ? new Promise((resume) => stalled.push(resume)).then(() => call(...args))
+            : call(...args),
+        );
+      }
     syncBuiltinESMExports();
-    for (const resume of stalled.splice(0)) resume();
-  };
-  onTestFinished(restore);
-  for (const module of [fs, fs.promises])
-    for (const name of ["stat", "statfs", "readdir", "open"]) {
-      const call = module[name];
-      vi.spyOn(module, name).mockImplementation((...args) =>
-        String(args[0]).startsWith(site.path("data"))
-          ? new Promise((resume) => stalled.push(resume)).then(() => call(...args))
-          : call(...args),
-      );
-    }
-  syncBuiltinESMExports();
-  const answers = [1, 2, 3].flatMap(() => [site.word("dirs"), site.http("dirs")]);
-  // The check and the gauge of free space come due meanwhile.
-  for (const end = performance.now() + 2000; performance.now() < end;) await zk.setData("/", await site.word("mntr"));
-  expect(stalled).toHaveLength(1);
-  restore();
-  await Promise.all(answers);
-});
+    const answers = [1, 2, 3].flatMap(() => [site.word("dirs"), site.http("dirs")]);
+    // The check and the gauge of free space come due meanwhile.
+    for (const end = performance.now() + 2000; performance.now() < end;) await zk.setData("/", await site.word("mntr"));
+    expect(stalled).toHaveLength(1);
+    restore();
+    await Promise.all(answers);
+  },
+);

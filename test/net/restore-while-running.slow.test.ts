@@ -1,8 +1,18 @@
 /** An operator empties a running server, and unpacks a backup in its directory. */
 import fs from "node:fs";
 import { expect } from "vitest";
-import { COMPLETE, countAfterStart, filesOf, logs, posix, remove, withNodes } from "./changed-files.ts";
-import { eventually } from "./site.ts";
+import {
+  COMPLETE,
+  compress,
+  countAfterStart,
+  filesOf,
+  logs,
+  posix,
+  remove,
+  replace,
+  withNodes,
+} from "./changed-files.ts";
+import { ADMIN, eventually, leaderFirst, startThree } from "./site.ts";
 
 async function restored({ prefix = "", volumes = ["data"], lines = [] }) {
   const { site, zk } = await withNodes(3, ...lines);
@@ -44,4 +54,54 @@ posix("a purge leaves the restored files, and the report ends when they are move
   }
   await eventually(async () => expect(await site.word("srvr why")).not.toContain("Waiting"));
   expect(await site.server.stop()).toMatchObject({ code: 0 });
+});
+
+posix("a restore of only the snapshot is reported, although no check has found the directory empty", async () => {
+  const { site, zk } = await withNodes(3);
+  await zk.close();
+  replace(filesOf(site, "snapshot.")[0]);
+  filesOf(site, "log.").forEach(remove);
+  expect(await site.server.stop()).toMatchObject({ code: 3, reason: expect.stringContaining("original backup") });
+  expect(await countAfterStart(site)).toBe(3);
+});
+
+posix("an online restore ends the report, and a later removal is repaired", async () => {
+  const { site } = await restored({ prefix: "snapshot.", lines: ADMIN });
+  const headers = { authorization: "ip" };
+  const body = await (await site.http("snapshot", { headers })).arrayBuffer();
+  expect((await site.http("restore", { method: "POST", body, headers })).status).toBe(200);
+  await eventually(async () => expect(await site.word("srvr why")).not.toContain("Waiting"));
+  remove(site.path("data/version-2"));
+  expect(await site.server.stop()).toMatchObject({ code: 0 });
+  expect(await countAfterStart(site)).toBe(3);
+});
+
+posix("a snapshot that is unpacked after all files were compressed is no restore", async () => {
+  const { site, zk } = await withNodes(3);
+  await zk.close();
+  const [[snapshot], [log]] = [filesOf(site, "snapshot."), filesOf(site, "log.")];
+  const bytes = fs.readFileSync(snapshot);
+  for (const file of [snapshot, log]) compress(file);
+  await logs(site, "has compressed a log");
+  for (const file of [snapshot, log]) remove(`${file}.gz`);
+  fs.writeFileSync(snapshot, bytes);
+  expect(await site.server.stop()).toMatchObject({ code: 0 });
+});
+
+posix("a SNAP sets the restored files aside", async () => {
+  const sites = await startThree("forceSnapshotSync=true");
+  // The member with the lowest id wins no election among equals.
+  const member = sites.find((site) => fs.readFileSync(site.path("data/myid"), "utf8") === "1");
+  const zk = await sites[0].connect();
+  await zk.create("/a");
+  await zk.close();
+  remove(member.path("data/version-2"));
+  await logs(member, COMPLETE);
+  const [leader] = await leaderFirst(sites);
+  member.write("data/version-2/snapshot.5", "a backup");
+  await logs(member, "files were restored");
+  await leader.server.stop();
+  await logs(member, "set aside transactions");
+  const aside = fs.readdirSync(member.path("data")).find((name) => name.startsWith("set-aside"));
+  expect(fs.readFileSync(member.path(`data/${aside}/version-2/snapshot.5`), "utf8")).toBe("a backup");
 });

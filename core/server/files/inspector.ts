@@ -5,7 +5,7 @@ import type { DiskIo, DiskJob } from "../../storage/disk-runner.ts";
 import { displayName, logsIn, snapshotFileName } from "../../storage/files.ts";
 import { marksIn } from "../../storage/history-marks.ts";
 import type { Assessment, Change } from "../../storage/lost-files/assessment.ts";
-import { assess, entriesFor, isSmallFile } from "../../storage/lost-files/assessment.ts";
+import { assess, entriesFor } from "../../storage/lost-files/assessment.ts";
 import { CompressedFiles } from "../../storage/lost-files/compressed.ts";
 import { RestoreSigns } from "../../storage/lost-files/restore-signs.ts";
 import type { TxnLog } from "../../storage/txn-log.ts";
@@ -62,17 +62,13 @@ export class Inspector {
       endsLog: (zxid) => !lacksMarkedLog(others) && (this.#server.log()?.endsFile(zxid) ?? true),
     });
     this.#lookForRestore(io.cx, others, found);
-    // A backup may consist of one of the server's own snapshots, which the host reports as intact.
-    const restored =
-      found.conflicts.length === 0 && found.losses.some(({ name }) => !isSmallFile(name)) ? this.restored : [];
-    const conflicts = [...found.conflicts, ...restored.map((name): Change => ({ name, state: "unknown" }))];
-    for (const change of [...found.losses, ...conflicts]) this.report(io.cx, change);
-    return { ...outcome, ...found, conflicts };
+    for (const change of [...found.losses, ...found.conflicts]) this.report(io.cx, change);
+    return { ...outcome, ...found };
   }
 
   #lookForRestore(cx: Context, { files }: Inspection, found: Assessment): void {
     const wasKnown = this.restored.length > 0;
-    this.#restoreSigns.observe(files, found);
+    this.#restoreSigns.observe(files, found, this.#compressed.originals);
     const reason = wasKnown ? undefined : describeRestore(this.restored, this.#parts.config.description);
     if (reason !== undefined) cx.facts.log("error", "files were restored under this running server", { reason });
   }

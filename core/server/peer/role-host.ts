@@ -73,6 +73,9 @@ export class PeerRoleHost implements RoleHost {
   get isTreeFuzzy(): boolean {
     return this.#life.recovered.isFuzzy;
   }
+  get holdsBackup(): boolean {
+    return this.#life.files.restored.length > 0;
+  }
   get prng(): Prng {
     return this.#life.rolePrng;
   }

@@ -10,6 +10,8 @@ import { entriesFor } from "./assessment.ts";
 export class CompressedFiles {
   /** A compressed log that a start would try to read, and refuse. */
   blockingLog: FileName | undefined;
+  /** The snapshots and logs of which the last inspection has found a compressed copy. */
+  originals: ReadonlySet<FileName> = new Set();
   /** They have appeared as `NAME.gz` beside, or in place of, one of the server's snapshots. */
   #snapshots = new Set<FileName>();
 
@@ -22,6 +24,8 @@ export class CompressedFiles {
     const present = entriesFor(files.filter(({ file, state }) => state !== "removed" && !skipped.includes(file)));
     const read = logsFrom(logsIn(present), ((snapshotsIn(present)[0]?.zxid ?? -1) + 1) as Zxid);
     this.blockingLog = read.find(({ file }) => isCompressedLog(file))?.file;
+    const copied = [...this.#snapshots, ...unknown.filter(isCompressedLog)];
+    this.originals = new Set(copied.map((file) => file.split(".", 2).join(".") as FileName));
     return files.filter(({ file }) => !isCompressedLog(file) && !this.#snapshots.has(file));
   }
 }

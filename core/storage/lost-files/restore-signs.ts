@@ -22,51 +22,49 @@ export class RestoreSigns {
   restored: readonly FileName[] = [];
   #removal: Removal | undefined;
   /** The last history that was removed as a whole. */
-  #removed: readonly FileName[] = [];
-  /** As of the last inspection. */
-  #foreign = new Set<FileName>();
-  /** Snapshots of that history that have returned. The host reports each only once. */
-  readonly #returned = new Set<FileName>();
+  #removed: ReadonlySet<FileName> = new Set();
+  /** The files that another process has written, as of the last inspection. */
+  #foreign: ReadonlySet<FileName> = new Set();
 
-  /** Takes the files of each inspection, and their assessment. */
-  observe(inspected: readonly InspectedFile[], { losses, conflicts }: Assessment): void {
+  /** Takes the files of each inspection, and their assessment. `compressed` are those that were only compressed. */
+  observe(
+    inspected: readonly InspectedFile[],
+    { losses, conflicts }: Assessment,
+    compressed: ReadonlySet<FileName>,
+  ): void {
     const files = inspected.filter(({ file }) => isHistoryFile(file));
-    if ([...losses, ...conflicts].some(({ name }) => isHistoryFile(name))) this.#beginRemoval(files);
-    this.#followRemoval(files);
-    const before = this.#foreign;
-    this.#foreign = new Set(
-      files.flatMap(({ file, state }) => (state === "unknown" || state === "replaced" ? file : [])),
-    );
-    if (this.#removed.length === 0) return;
+    const foreign = files.filter(({ state, isCopy }) => state === "unknown" || state === "replaced" || isCopy === true);
+    const arrived = new Set(namesOf(foreign).filter((file) => !this.#foreign.has(file)));
+    this.#foreign = new Set(namesOf(foreign));
 
-    for (const { file, state, isCopy } of files) {
-      if (state === "removed") this.#returned.delete(file);
-      if (isCopy === true && this.#isEarlierState(file)) this.#returned.add(file);
-    }
+    const own = files.filter(({ state }) => state !== "unknown");
+    const gone = own.filter(({ file, state }) => (state !== "intact" || arrived.has(file)) && !compressed.has(file));
+    if (own.length > 0 && [...losses, ...conflicts].some(({ name }) => isHistoryFile(name)))
+      this.#removal ??= { history: namesOf(own), left: new Set(namesOf(own)), inspections: 0 };
+    this.#followRemoval(namesOf(gone), gone.length > 0 && gone.length === own.length);
+
     const known = new Set(this.restored);
-    this.restored = [...[...this.#foreign].filter((file) => known.has(file) || !before.has(file)), ...this.#returned];
+    this.restored = namesOf(
+      foreign.filter((one) => known.has(one.file) || (arrived.has(one.file) && this.#mayBeBackup(one))),
+    );
   }
 
-  #beginRemoval(files: readonly InspectedFile[]): void {
-    const history = files.flatMap(({ file, state }) => (state === "unknown" ? [] : file));
-    if (history.length > 0) this.#removal ??= { history, left: new Set(history), inspections: 0 };
-  }
-
-  #followRemoval(files: readonly InspectedFile[]): void {
+  /** `isAll`: none of the server's present files is left. */
+  #followRemoval(gone: readonly FileName[], isAll: boolean): void {
     const removal = this.#removal;
     if (removal === undefined) return;
-    const intact = new Set(
-      files.flatMap(({ file, state, isCopy }) => (state === "intact" && isCopy !== true ? file : [])),
-    );
-    for (const { file } of files) if (!intact.has(file)) removal.left.delete(file);
-    const isWhole = removal.left.size === 0 || intact.size === 0;
-    if (isWhole)
-      this.#removed = [...removal.history, ...files.map(({ file }) => file).filter((file) => !intact.has(file))];
+    for (const file of gone) removal.left.delete(file);
+    const isWhole = isAll || removal.left.size === 0;
+    if (isWhole) this.#removed = new Set([...removal.history, ...gone]);
     if (isWhole || ++removal.inspections === REMOVAL_INSPECTIONS) this.#removal = undefined;
   }
 
-  /** If a history is one snapshot and no log, packing and unpacking it is no restore. */
-  #isEarlierState(snapshot: FileName): boolean {
-    return this.#removed.includes(snapshot) && this.#removed.some((file) => file !== snapshot);
+  /** A copy of a later snapshot is none, and nor is that of a history which had no other file. */
+  #mayBeBackup({ file, isCopy }: InspectedFile): boolean {
+    return isCopy === true ? this.#removed.has(file) && this.#removed.size > 1 : this.#removed.size > 0;
   }
+}
+
+function namesOf(files: readonly InspectedFile[]): FileName[] {
+  return files.map(({ file }) => file);
 }
