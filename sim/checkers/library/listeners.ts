@@ -189,7 +189,9 @@ function checkListener(
       if (one.zxid === undefined && isPersistent(listener)) continue;
       const skipped = upTo(undelivered, (one.zxid ?? 0) - 1);
       const mayMiss = hasGap || !mustHold || (!isPersistent(listener) && !skipped.every(isVisible));
-      const isCovered = ({ type }: Change): boolean => isResuming && !isPersistent(listener) && type === one.type;
+      // The watch's own packet would report the node's deletion too, and none of the changes before it.
+      const isCovered = ({ type }: Change): boolean =>
+        isResuming && !isPersistent(listener) && (type === one.type || one.type === EventType.nodeDeleted);
       const missed = mayMiss ? undefined : skipped.find((change) => isVisible(change) && !isCovered(change));
       if (missed !== undefined)
         return report("K2", finding`did not get ${formatEvent(missed)} before ${formatEvent(one)}`, one.at);

@@ -106,10 +106,12 @@ export class WaiverTracker implements Waivers, Observer {
     if (this.#fixed !== undefined)
       return { ...this.#fixed, hasHiddenLoss: this.#isStrict && !this.#onlyDetectableWipes };
     const voters = serversOf({ ...this.#scenario, observers: 0 });
-    this.#isHistoryLost ||=
-      !this.#isStrict && showsLostHistory(invariant, subjects) && voters.some((host) => this.#loss.counted.has(host));
-    // The snapshot of the best copy may hold some effects of the lost txns, which the model lacks (D6, F6).
-    if (losingCommits.size > 0 && (showsLostHistory(invariant, subjects) || invariant === "D6" || invariant === "F6"))
+    const showsLoss = showsLostHistory(invariant, subjects);
+    // The snapshot of the best copy may hold some effects of the lost txns, which the model lacks.
+    const mayBeFuzzy = invariant === "D6" || invariant === "F6";
+    const hasLost = (host: string): boolean => this.#loss.counted.has(host);
+    this.#isHistoryLost ||= !this.#isStrict && (showsLoss ? voters.some(hasLost) : mayBeFuzzy && voters.every(hasLost));
+    if (losingCommits.size > 0 && (showsLoss || mayBeFuzzy))
       this.#acceptedLoss = [{ what: "durability", because: ACCEPTED_LOSS, hosts: [...losingCommits] }];
     const givesUp =
       invariant === "R5" ? this.#waiversOfAcceptedLoss(subjects) : [...this.#inForce, ...this.#acceptedLoss];

@@ -249,6 +249,12 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "paused-leader-does-not-count-itself": {
     bug: patch("Z1", "sim/checkers/steps/obligations.js", "steps.setup.disks.removals.suspended.has(leader)", "false"),
   },
+  "node-is-deleted-between-two-packets-of-watches": {
+    bug: patch("K2", "sim/checkers/library/listeners.js", "|| «one.type === EventType.nodeDeleted»", "false"),
+  },
+  "only-a-fuzzy-snapshot-is-left-on-any-voter": {
+    bug: patch("D6", "sim/checkers/waivers/tracker.js", "voters.every(hasLost)", "false"),
+  },
   "rewritten-files-end-a-series-of-failed-roles": {
     bug: patch("L10", "sim/checkers/reasons.js", 'mark === "filesRewritten"', "false"),
   },
