@@ -37,9 +37,11 @@ export class Untested {
     this.#settings = settings;
   }
 
-  add({ account, faults, outputs, sessions, struck, wasSpread }: Outcome): void {
+  add({ account, faults, outputs, sessions, wasSpread }: Outcome): void {
     this.#wasSpread ||= wasSpread;
-    this.#hasLagged ||= struck.some(({ fault }) => lagsReaders(fault));
+    this.#hasLagged ||= account.faults.some(
+      ({ index, struckAt }) => struckAt !== undefined && lagsReaders(faults[index]!.fault),
+    );
     const places = new Map<string, number>();
     for (const { section: name, outcome, lasted } of account.sections) {
       const key = withWildcards(name);

@@ -62,7 +62,7 @@ export async function underWrites(sites, count = 8) {
   return {
     failed,
     more: (total = acknowledged.length + 100) => eventually(() => expect(acknowledged[total]).toBeDefined()),
-    async expectAfterKill() {
+    expectAfterKill: async () => {
       await Promise.all(sites.map(({ server }) => server.kill()));
       end.abort();
       await Promise.all(writers);

@@ -111,7 +111,7 @@ posix.each(JOBS)("on three members under writes, $name costs $costs", async ({ c
       expect((await site.http("snapshot?streaming=false", { headers: { authorization: "ip" } })).status).toBe(200);
   }
   for (const site of sites) site.log = "";
-  await Promise.all(sites.map(run));
+  await Promise.all(sites.map(async (site) => run(site)));
   if (costs !== "nothing") for (const site of sites) await logs(site, COMPLETE);
   await checked(3);
   await leaderFirst(sites);

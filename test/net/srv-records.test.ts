@@ -15,8 +15,14 @@ async function useNameServer({ answers }) {
   });
   await once(server.bind(0, "127.0.0.1"), "listening");
   vi.spyOn(dns.promises, "getServers").mockReturnValue([`127.0.0.1:${server.address().port}`]);
+  // The testing kit, in an earlier file of this process, may have wrapped Node's own function.
+  const { resolveSrv, Resolver } = dns.promises;
+  const resolver = new Resolver();
+  resolver.setServers(dns.promises.getServers());
+  dns.promises.resolveSrv = resolver.resolveSrv.bind(resolver);
   onTestFinished(() => {
     vi.restoreAllMocks();
+    dns.promises.resolveSrv = resolveSrv;
     server.close();
   });
 }

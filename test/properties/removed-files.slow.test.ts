@@ -24,7 +24,7 @@ const removalOf = (eighths, spares) =>
 const smallRemoval = removalOf([2, 4, 8], /\/(log|snapshot)\./);
 const removal = fc.oneof({ arbitrary: removalOf([1, 2, 4, 6, 8, 9, 9], undefined), weight: 2 }, smallRemoval);
 
-function strike(world, prng, { after, eighths, from, spares = undefined }) {
+function strike(world, prng, { after, eighths, from, spares }) {
   world.pass(after);
   for (const host of new Set(from.map((i) => world.hosts[i % world.hosts.length])))
     world.remove(host, eighths > 8 ? undefined : (name) => !spares?.test(name) && prng.chance(eighths, 8));

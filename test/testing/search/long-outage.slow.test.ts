@@ -42,11 +42,7 @@ describe.each([
   ["a soft assertion", (world) => service(world, () => expect.soft("too late").toBe("")), "ended without"],
   ["reportViolation", (world) => service(world, () => world.reportViolation("time", "too late")), "ended without"],
   ["never", watching((world, isLate) => never(world, "too late", isLate)), "went on"],
-  [
-    "always",
-    watching((world, isLate) => always(world, "too late", () => void expect(isLate()).toBe(false))),
-    "went on",
-  ],
+  ["always", watching((world, isLate) => always(world, "too late", () => expect(isLate()).toBe(false))), "went on"],
 ])("%s that fails in the outage", (_, body, then) => {
   test("gives one warning, which passes strict and fails failOnWarning", async () => {
     const warnings = await warningsOf(body, { strict: true });
