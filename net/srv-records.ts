@@ -54,7 +54,7 @@ export class SrvRecords {
     } catch (thrown) {
       const error = thrown as NodeJS.ErrnoException;
       if ((error.code === dns.NOTFOUND || error.code === dns.NODATA) && !name.endsWith("."))
-        error.message += "; search domains do not apply to an SRV name, so write its full name";
+        error.message += "; search domains do not apply to an SRV name, so check that this is its full name";
       throw error;
     } finally {
       this.#resolvers.delete(resolver);

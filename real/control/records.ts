@@ -79,7 +79,7 @@ export function plannedSchema(hosts: Hosts): Schema<Planned> {
   const atRequest = checked(schemaFor({ ...withCopy, servers: [...servers, READERS] }), ({ when }) =>
     "says" in when && withCopy.clients.includes(when.from ?? "") && when.to === undefined
       ? undefined
-      : `"${READERS}" needs the trigger of a request: "says", and a client in "from"`,
+      : `"${READERS}" needs the trigger of a request: "says", a client in "from", and no "to"`,
   );
   return v.lazy((input) => {
     const { when, fault } = Object(input) as { readonly when?: { readonly to?: unknown }; readonly fault?: unknown };

@@ -87,7 +87,7 @@ export async function explain(
   const paragraphs = [
     headlineOf(violation),
     ...findings,
-    ...describeOutages(plan, failed),
+    ...describeOutages(failed),
     ...adviceFor(violation, failed.coverage.supervised),
   ];
   if (!isSame || again.hash !== failed.hash) {

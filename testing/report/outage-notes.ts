@@ -1,16 +1,12 @@
 /** What the report of a failure says about the outages that the kit has generated in its run. */
 import { isBug } from "../base/errors.ts";
-import { isEnsembleOutage, scaled } from "../faults/faults.ts";
+import { isEnsembleOutage } from "../faults/faults.ts";
 import type { Outcome } from "../run/run.ts";
-import { FAULT_PERIOD } from "../run/run.ts";
-import type { RunPlan } from "../state/plan.ts";
 import { isTimerPoint } from "../triggers/timeouts.ts";
 
-export function describeOutages(plan: RunPlan, { drawn, faults, violation, coverage }: Outcome): string[] {
-  const isPeriodSet = (plan.faultPeriod ?? plan.troubleFor) !== undefined;
-  const limit = `${isPeriodSet ? "A shorter" : "The option"} faultPeriod limits the length of outages.`;
-  const ordinary = (isPeriodSet ? undefined : plan.learnedPeriod) ?? scaled(FAULT_PERIOD, plan);
-  const period = coverage.timing.longOutage?.periodWithout(ordinary);
+export function describeOutages({ drawn, faults, violation, coverage }: Outcome): string[] {
+  const limit = `${coverage.timing.period.isExplicit ? "A shorter" : "The option"} faultPeriod limits the length of outages.`;
+  const period = coverage.timing.longOutage?.periodWithout;
   const leaveOut = period === undefined ? limit : `With faultPeriod: ${period}, the test leaves this outage out.`;
   const notes = (drawn ? faults : []).flatMap(({ when, fault }) => {
     if (isEnsembleOutage(fault)) return `An outage of ZooKeeper was generated. ${leaveOut}`;

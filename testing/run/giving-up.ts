@@ -22,7 +22,7 @@ const ENDED = "ended without its final checks";
 /** Reports the conditions that were false in the long outage. They have not ended the run. */
 export function reportExcusedConditions(runner: Runner): void {
   for (const violation of runner.excusedConditions.values())
-    runner.coverage.warnings.add(excusedCheck(runner, violation, "went on"));
+    runner.coverage.warnings.add(excusedCheck(runner, violation, runner.isViolationExcused ? ENDED : "went on"));
 }
 
 /** True if the run's violation is excused, and has become a warning. */
@@ -43,11 +43,14 @@ function excuseFor(runner: Runner, violation: Violation): Warning | undefined {
   const { name, options } = failed.process;
   const key = `${failed.role} gave up`;
   const restartAfter = name === TEST || isBug(error) || options.restartAfter !== undefined ? undefined : "restartAfter";
-  const { plan, timeouts } = runner;
-  const faultPeriod = (plan.faultPeriod ?? plan.troubleFor) === undefined ? "faultPeriod" : "a shorter faultPeriod";
-  if (isExplainedByOutage(runner, failed, violation) || (runner.isViolationExcused && !isAssertion(error)))
-    return gaveUp({ name, error: what, ended: ENDED, restartAfter, faultPeriod, needed: undefined }, key);
-  if (runner.isViolationExcused) return excusedCheck(runner, violation, ENDED);
+  const { coverage, timeouts } = runner;
+  const faultPeriod = coverage.timing.period.isExplicit ? "a shorter faultPeriod" : "faultPeriod";
+  const facts = { name, error: what, ended: ENDED, restartAfter, faultPeriod, needed: undefined, without: undefined };
+  if (isExplainedByOutage(runner, failed, violation)) return gaveUp(facts, key);
+  if (runner.isViolationExcused)
+    return isAssertion(error)
+      ? excusedCheck(runner, violation, ENDED)
+      : gaveUp({ ...facts, ...periodsOf(runner) }, key);
   if (timeouts.moduleOutage === undefined || name === TEST || isBug(error)) return undefined;
   const timer = `${timeouts.moduleOutage.passes} in ${timeouts.moduleOutage.process}`;
   return warning("gave-up-at-timeout", { name, timer, error: what }, key);
@@ -72,9 +75,14 @@ function excusedCheck(runner: Runner, violation: Violation, ended: string): Warn
   const name = failed?.process.name ?? `The check "${violation.property}"`;
   // The option `intended` matches the first line of a warning.
   const error = stripVTControlCharacters(violation.what).replace(/\s+/g, " ").trim();
-  const needed = runner.coverage.timing.longOutage!.periodWith;
-  const facts = { name, error, ended, restartAfter: undefined, faultPeriod: "faultPeriod", needed };
+  const facts = { name, error, ended, restartAfter: undefined, faultPeriod: "faultPeriod", ...periodsOf(runner) };
   return { ...gaveUp(facts, `${failed?.role ?? name} gave up`), level: "slip" };
+}
+
+/** The values of `faultPeriod` with which the failure counts, and with which there is no long outage. */
+function periodsOf({ coverage }: Runner): Pick<Facts<"gave-up">, "needed" | "without"> {
+  const { periodWith, periodWithout } = coverage.timing.longOutage!;
+  return { needed: periodWith, without: periodWithout };
 }
 
 /** An entry of `intended` may quote advice that does not apply to this process. */

@@ -106,7 +106,9 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   // Random schedules are drawn for the processes that the body starts first.
   await runner.pass(drawn ? SETUP_MAX : 1, () => runner.clients.length > 0 || isDone());
   const { timing } = coverage;
-  [timing.from, timing.period, timing.lastStart] = [runner.now, faultPeriod, 0];
+  [timing.from, timing.lastStart] = [runner.now, 0];
+  const isExplicit = (plan.faultPeriod ?? plan.troubleFor) !== undefined;
+  timing.period = { length: faultPeriod, ordinary: runner.scaled(FAULT_PERIOD), isExplicit };
   const faults = armSchedule(runner, drawn, runner.now + faultPeriod);
   const isIdle = (): boolean => isDone() && (faultPeriod === Infinity || !hasServices());
   const endedEarly = (await runner.pass(faultPeriod, isIdle)) || (await letFaultsEnd(runner, isIdle));
@@ -165,8 +167,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
  */
 async function letFaultsEnd(runner: Runner, isIdle: () => boolean): Promise<boolean> {
   // A test that sets the period, or whose body is still running, may count on the time of the healing.
-  const mayProlong =
-    (runner.plan.faultPeriod ?? runner.plan.troubleFor) === undefined && !runner.unfinished.includes(TEST);
+  const mayProlong = !runner.coverage.timing.period.isExplicit && !runner.unfinished.includes(TEST);
   for (let times = runner.plan.prolongsOnce === true ? 1 : PROLONGATIONS; mayProlong && times > 0; times--) {
     const left = runner.calls.placedUntil - runner.now;
     if (left > 0 && (await runner.pass(left, isIdle))) return true;
@@ -183,15 +184,12 @@ async function letFaultsEnd(runner: Runner, isIdle: () => boolean): Promise<bool
  * Goes past `periodEnd` only while the test cannot count on the healing. True if there was an outage.
  */
 async function letOutageEnd(runner: Runner, periodEnd: Millis): Promise<boolean> {
-  const { plan, writtenFaults } = runner;
+  const { writtenFaults } = runner;
   const { timing } = runner.coverage;
   if (timing.outageUntil <= runner.now && timing.outage === undefined) return false;
   const isPointless = (): boolean => timing.longOutage !== undefined && runner.supervisors.every(hasNothingLeft);
   const mustHeal = (): boolean =>
-    isPointless() ||
-    (plan.faultPeriod ?? plan.troubleFor) !== undefined ||
-    writtenFaults.isAnyActive ||
-    timing.isBodyTimed(runner);
+    isPointless() || timing.period.isExplicit || writtenFaults.isAnyActive || timing.isBodyTimed(runner);
   await runner.pass(Math.max(0, Math.min(periodEnd, timing.outageUntil) - runner.now), isPointless);
   await runner.pass(Math.max(0, timing.outageUntil - runner.now), mustHeal);
   if (runner.violation === undefined && timing.allowForBackoff(runner))

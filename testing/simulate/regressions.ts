@@ -47,6 +47,7 @@ function worldOf(saved: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
   return {
     learnedPeriod,
     fatalError: property === EXPLAINED ? failure?.what : undefined,
+    recorded: failure !== undefined && isOfOtherBuild(saved) ? { property, at: failure.at } : undefined,
     jobsOnly: version === 1,
     keepsContainers: version < 3,
     earlierTcp: isBefore4,

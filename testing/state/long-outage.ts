@@ -9,26 +9,34 @@ import type { Strike } from "../../sim/faults/fault-log.ts";
 /** A `faultPeriod` up to this is too short for the long outage. */
 const PERIOD_WITHOUT_MAX: Millis = 60_000;
 
+export interface FaultPeriod {
+  readonly length: Millis;
+  /** The default for the test's session timeout. A period that the search has chosen has later faults, not longer ones. */
+  readonly ordinary: Millis;
+  readonly isExplicit: boolean;
+}
+
 export class LongOutage {
   readonly #strike: Strike;
-  /** The world's time at the start of the fault period, and its length. */
+  /** The world's time at the start of the fault period. */
   readonly #from: Millis;
-  readonly #period: Millis;
+  readonly #period: FaultPeriod;
 
-  constructor(strike: Strike, from: Millis, period: Millis) {
+  constructor(strike: Strike, from: Millis, period: FaultPeriod) {
     this.#strike = strike;
     this.#from = from;
     this.#period = period;
   }
 
-  /** Counted from the start of the fault period. A healing brings it forward. */
-  get #end(): Millis {
-    return Math.floor(this.#strike.until / MICROS_PER_MILLI) - this.#from;
+  /** In the world's time. A healing brings it forward. */
+  get end(): Millis {
+    return Math.floor(this.#strike.until / MICROS_PER_MILLI);
   }
 
-  /** Never with an explicit `faultPeriod`, at whose end all faults heal. */
   hasOutlastedPeriod(now: Millis): boolean {
-    return Math.min(now - this.#from, this.#end) > this.#period;
+    const { length, ordinary, isExplicit } = this.#period;
+    const limit = Math.min(this.#from + length, this.#strike.at / MICROS_PER_MILLI + ordinary);
+    return !isExplicit && Math.min(now, this.end) > limit;
   }
 
   /** A round `faultPeriod` that has room for all of it. */
@@ -37,9 +45,9 @@ export class LongOutage {
     return (Math.floor(end / 10_000) + 1) * 10_000;
   }
 
-  /** The `faultPeriod` that leaves it out, if it has lasted beyond the `ordinary` one. */
-  periodWithout(ordinary: Millis): Millis | undefined {
-    const period = Math.min(ordinary, PERIOD_WITHOUT_MAX);
-    return this.#end > period ? period : undefined;
+  /** The `faultPeriod` that leaves it out, if it has lasted beyond that. */
+  get periodWithout(): Millis | undefined {
+    const period = Math.min(this.#period.ordinary, PERIOD_WITHOUT_MAX);
+    return this.end > this.#from + period ? period : undefined;
   }
 }

@@ -4,7 +4,7 @@ import type { CallPoint } from "../../sim/faults/when.ts";
 import { POLL_MAX } from "../runtime/timers.ts";
 import { TEST } from "../process/simulated-process.ts";
 import { durationOf } from "../faults/written-faults.ts";
-import type { LongOutage } from "./long-outage.ts";
+import type { FaultPeriod, LongOutage } from "./long-outage.ts";
 import type { RunView } from "./run-view.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { Strike } from "../../sim/faults/fault-log.ts";
@@ -53,8 +53,8 @@ export class Timing {
   countsOnHealing = false;
   /** The world's time at the start of the fault period. */
   from: Millis = 0;
-  /** Its length, before any fault prolongs it. */
-  period: Millis = Infinity;
+  /** Before any fault prolongs it. */
+  period: FaultPeriod = { length: Infinity, ordinary: Infinity, isExplicit: false };
   /** The world's time when the faults first healed. */
   firstHealedAt: Millis = Infinity;
   /** The timeouts that processes set until then. */
@@ -65,6 +65,8 @@ export class Timing {
   longOutage: LongOutage | undefined;
   /** The world's time when the generated outages, and the recovery from them, will be over. */
   outageUntil: Millis = 0;
+  /** The same, without the timers that a process has set after a server had answered it again. */
+  #recoveryUntil: Millis = 0;
   #lastDeadline: Millis = 0;
 
   processStarted(now: Millis): void {
@@ -72,10 +74,11 @@ export class Timing {
   }
   outageEnds(at: Millis): void {
     this.outageUntil = Math.max(this.outageUntil, at + RECOVERY);
+    this.#recoveryUntil = Math.max(this.#recoveryUntil, at + RECOVERY);
   }
   /** When the recovery from the long outage ends. After an early healing, an attempt to connect may take a `session`. */
   recoveredAt(session: Millis): Millis {
-    return Math.min(this.outageUntil, this.firstHealedAt + session + RECOVERY);
+    return Math.min(this.#recoveryUntil, this.firstHealedAt + session + RECOVERY);
   }
   /** Backoff grows with the outage of the ensemble, so recovery includes the timers that were set since it began. */
   allowForBackoff({ now, supervisors, backend }: RunView): boolean {
@@ -86,9 +89,13 @@ export class Timing {
       // A client without timeouts of its own waits for TCP, whose delays double.
       const isStale = [...sessions.keys()].some((id) => actor.sessions.isConnected(id) && !backend.mayHaveSession(id));
       if (isStale || actor.calls.hasWaited(RECOVERY)) this.outageEnds(now + age);
+      const sinceEnd = now - (this.longOutage?.end ?? now);
+      const isBack = actor.now - actor.deliveries.repliedAt < sinceEnd;
       for (const { at, delay, every } of actor.timers) {
         const left = Math.ceil(at - actor.now);
-        if (!every && delay - left <= age && delay <= BACKOFF_FACTOR_MAX * age) this.outageEnds(now + left);
+        if (every || delay - left > age || delay > BACKOFF_FACTOR_MAX * age) continue;
+        if (isBack && delay - left < sinceEnd) this.outageUntil = Math.max(this.outageUntil, now + left + RECOVERY);
+        else this.outageEnds(now + left);
       }
     }
     return this.outageUntil > now;

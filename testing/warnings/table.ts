@@ -208,7 +208,7 @@ export const WARNINGS = {
   /** Fails no test. As an exception, `gave-up` is a slip if it excuses an assertion or a property. */
   notice: {
     "gave-up": ["<name> gave up in an outage of ZooKeeper: <error>. That run <ended>.",
-      "Let it wait longer[, pass <restartAfter> to world.process], or limit outages with <faultPeriod>.[ With an explicit faultPeriod, such as faultPeriod: <needed>, assertions and properties count in this outage, and fail the test.]"],
+      "Let it wait longer[, pass <restartAfter> to world.process], or limit outages with <faultPeriod>.[ With an explicit faultPeriod, such as faultPeriod: <needed>, assertions, properties and unexplained errors count in this outage, and fail the test.][ With faultPeriod: <without>, the test leaves this outage out.]"],
     "intended-unused": ["The entry <entry> of the option intended has silenced nothing.",
       "If its warning is gone, remove the entry."],
     "more-warnings": ["<count> will show once these are resolved.",

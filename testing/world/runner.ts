@@ -71,6 +71,9 @@ interface PropertyCheck {
  */
 type FailureKind = "step" | "condition" | "final" | "safety";
 
+/** Another build may reach the same failure so much earlier. */
+const RECORDED_DRIFT: Millis = 1000;
+
 export class Runner implements ProcessControl {
   readonly seed: number;
   readonly backend: Backend;
@@ -409,6 +412,9 @@ export class Runner implements ProcessControl {
   #excuses(violation: Violation): boolean {
     const { property, error, at } = violation;
     if (this.coverage.timing.longOutage?.hasOutlastedPeriod(at) !== true || at > this.recoveredAt) return false;
+    const { recorded } = this.plan;
+    if (recorded?.property === property && recorded.at <= this.recoveredAt && at >= recorded.at - RECORDED_DRIFT)
+      return false;
     // These end their run in ways of their own.
     const isSpecial = property === EXPLAINED || isPrecondition(error) || matchKnown(this.plan.known ?? [], violation);
     return !isSpecial && !isProgrammingError(error);

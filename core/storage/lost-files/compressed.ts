@@ -24,8 +24,11 @@ export class CompressedFiles {
     const present = entriesFor(files.filter(({ file, state }) => state !== "removed" && !skipped.includes(file)));
     const read = logsFrom(logsIn(present), ((snapshotsIn(present)[0]?.zxid ?? -1) + 1) as Zxid);
     this.blockingLog = read.find(({ file }) => isCompressedLog(file))?.file;
-    const copied = [...this.#snapshots, ...unknown.filter(isCompressedLog)];
-    this.originals = new Set(copied.map((file) => file.split(".", 2).join(".") as FileName));
+    const logs = unknown.filter(isCompressedLog).map((file) => file.split(".", 2).join("."));
+    this.originals = new Set([
+      ...logs,
+      ...Array.from(this.#snapshots, (file) => file.slice(0, -".gz".length)),
+    ] as FileName[]);
     return files.filter(({ file }) => !isCompressedLog(file) && !this.#snapshots.has(file));
   }
 }

@@ -1,9 +1,10 @@
 /** A long outage that the test has not asked for judges recovery, not patience. */
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import { always, eventually, exclusive, linearizable, never, simulate } from "../../../testing/index.ts";
 import { sized } from "../../support/size.ts";
-import { messageOf, muteConsole } from "../failure.ts";
+import { messageOf, muteConsole, savedFailureOf } from "../failure.ts";
 
 const OPTIONS = { runs: sized(12, 100), servers: sized(1, 3), shrinkFor: 0 };
 const sessionEnd = (zk) => new Promise((resolve) => (zk.over ? resolve() : zk.onState(() => zk.over && resolve())));
@@ -60,6 +61,37 @@ describe.each([
 test("the outage of crashed servers has the same rule", async () => {
   const body = (world) => service(world, () => assert.fail("too late"));
   expect(await warningsOf(body, { faults: ["crash"] })).toEqual([expect.stringContaining("too late")]);
+});
+
+test("a long timer prolongs the fault period, but not the outage that the code has to wait for", async () => {
+  const body = (world) => {
+    service(world, () => assert.fail("too late"));
+    world.process("cron", () => void setInterval(() => {}, 40_000), { daemon: true });
+  };
+  expect(await warningsOf(body)).toContainEqual(expect.stringMatching(/too late.*With faultPeriod: 3000/));
+});
+
+test("a timer that is set after the reconnection is no part of the recovery", async () => {
+  const main = async ({ connect, sleep }) => {
+    const began = performance.now();
+    const zk = await connect({ connectTimeout: Infinity });
+    await zk.exists("/");
+    if (performance.now() - began > 60_000) await sleep(20_000).then(() => assert.fail("long afterwards"));
+    await zk.close();
+  };
+  const body = (world) => void world.process("job", main, { restartAfter: 100 });
+  expect(await failureWith(body, { runs: 60 })).toMatch(/^job fails.*long afterwards/);
+});
+
+test("a failure that an earlier build has saved is not excused as a regression", async () => {
+  const body = (world) => service(world, () => assert.fail("too late"));
+  const options = { ...OPTIONS, faults: ["partition"] };
+  const { file } = await savedFailureOf(simulate({ ...options, faultPeriod: 70_000 }, body));
+  const saved = JSON.parse(fs.readFileSync(file, "utf8"));
+  const fault = { kind: "partition", groups: [["app"], ["servers"]], lasts: 66_000 };
+  const failure = { ...saved.failure, at: 30_020, build: "earlier" };
+  fs.writeFileSync(file, JSON.stringify({ ...saved, faults: [{ when: { at: 0 }, fault }], failure }));
+  expect(await failureWith(body, { regressions: [file] })).toMatch(/too late\s+Found by the saved run/);
 });
 
 test("a condition that stays false fails after the recovery, and the named faultPeriod leaves the outage out", async () => {
