@@ -73,7 +73,8 @@ export interface ReceivedSnapshot {
 export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedSnapshot, done: Installed): Install {
   const { config, lineage, repair } = host;
   const { bugs, stats } = host.state;
-  const { tree, sessions, fuzzyEnd, theirs, keeping, epoch = Infinity } = received;
+  const { tree, sessions, fuzzyEnd, theirs, epoch = Infinity } = received;
+  const keeping = host.holdsBackup === true ? "aside" : received.keeping;
   const zxid = tree.lastProcessedZxid;
   const isDamaged = repair.isNeeded && keeping === undefined && !(bugs.otherHistoryDeleted && lineage.isOther);
   const writer = new SnapshotWriter(tree, sessions, zxid, config, bugs);
@@ -118,7 +119,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     if (yield* logSetAside(io, config.description, time)) stats.count("histories_set_aside");
   }
   // Without its configuration the old history must not be used again, except by a start, which finds it in the log.
-  const isConfigDropped = keeping === "aside" && host.dropDivergedConfig(cx, tree);
+  const isConfigDropped = received.keeping === "aside" && host.dropDivergedConfig(cx, tree);
   const job = run(cx, host, done, function* (io) {
     // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
     while (host.isWritingConfig) yield* io.sleep(CONFIG_POLL);

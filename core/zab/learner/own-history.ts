@@ -17,7 +17,7 @@ import type { DataTree } from "../../tree/data-tree.ts";
 import type { Keeping } from "../install.ts";
 import type { RoleHost } from "../role.ts";
 
-type Host = Pick<RoleHost, "epochs" | "lineage" | "state" | "repair" | "isOfOtherEnsemble" | "holdsBackup">;
+type Host = Pick<RoleHost, "epochs" | "lineage" | "state" | "repair" | "isOfOtherEnsemble">;
 
 /** Whether a bug is planted (to test the simulator) that these checks would hide. They are then skipped. */
 export function trustsZxids(bugs: Bugs): boolean {
@@ -88,7 +88,7 @@ export class OwnHistory {
     const { lineage, state } = this.#host;
     const { tree, bugs } = state;
     if (bugs.otherHistoryDeleted) return () => undefined;
-    if (lineage.isOther || this.#host.holdsBackup === true) return () => "aside";
+    if (lineage.isOther) return () => "aside";
     const last = lastTxnAt(lineage.spans, tree.lastProcessedZxid);
     const isOtherEnsemble = origin !== undefined && this.#host.isOfOtherEnsemble(origin);
     if (tree.lastProcessedZxid < 0 && !isOtherEnsemble)
