@@ -79,9 +79,12 @@ function missingBefore(step: string, target: string, host: string, disk: Disk, d
   const isPurge = (one: string): boolean =>
     LEAVES_HISTORY.test(one) && one.startsWith("remove") && zxidIn(one) <= disks.snapshotOf(host);
   const purgesLog = note === "" && step.includes("/log.") && isPurge(step);
+  // The note of a suspended server covers no removal, and a purge cannot sync a directory that is gone.
+  const isEarlierPurge = (one: string): boolean =>
+    step === `remove ${REWRITE_NOTE}` && disks.removals.suspended.has(host) && isPurge(one);
   const change = (purgesLog || rules.length > 0 ? disk.unsyncedNames() : []).find(
     (one) =>
-      rules.some(({ needs }) => needs.test(one)) ||
+      (rules.some(({ needs }) => needs.test(one)) && !isEarlierPurge(one)) ||
       (purgesLog && isPurge(one) && !one.endsWith(step.slice(step.indexOf("/")))),
   );
   return change && `"${change}"`;

@@ -228,6 +228,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "snapshot-is-dropped-before-its-first-byte": {
     bug: patch("F10", "sim/checkers/early-snapshots.js", "own.resumedAt === servers.world.now", "false"),
   },
+  "directory-is-removed-during-a-purge": {
+    bug: patch("F5", "sim/checkers/disk/write-order.js", "!isEarlierPurge(one)", "true"),
+  },
   "restored-server-reuses-a-lost-zxid": {
     bug: patch("F6", "sim/checkers/disk-truth.js", "|| «this.#isStandalone»", "false"),
   },
