@@ -182,7 +182,9 @@ export function installFromMemory(cx: Context, host: RoleHost, done: Installed):
   const { tree, sessions } = host.state;
   // Its last role may have ended before the txns that complete a SNAP.
   const fuzzyEnd = host.isTreeFuzzy === true ? "unknown" : undefined;
-  const own = { tree, sessions: new KeyedMap(sessions.committed()), theirs: host.lineage };
+  // A copy, because the lineage is reset if the files are set aside.
+  const { spans, identity } = host.lineage;
+  const own = { tree, sessions: new KeyedMap(sessions.committed()), theirs: { spans, identity } };
   return installSnapshot(cx, host, { ...own, fuzzyEnd }, done);
 }
 
