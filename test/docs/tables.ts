@@ -71,13 +71,9 @@ const PARTS: Readonly<Record<string, () => string>> = {
   waits: () =>
     table(
       ["Name", "The reason contains", "`kind`", "Cause", "Way out"],
-      Object.entries({ ...FILE_WAITS, ...WAITS, ...ROLE_WAITS }).map(([name, { says, kind, cause, wayOut }]) => [
-        code(name),
-        code(says),
-        code(kind),
-        cause,
-        wayOut,
-      ]),
+      [FILE_WAITS, WAITS, ROLE_WAITS]
+        .flatMap((waits) => Object.entries(waits))
+        .map(([name, { says, kind, cause, wayOut }]) => [code(name), code(says), code(kind), cause, wayOut]),
     ),
   resources: () =>
     table(
