@@ -118,6 +118,19 @@ export function probeMetrics(bed: Testbed): void {
       (valueOf("sum_updatelatency") + valueOf("sum_readlatency")) / (txns + reads) + 1e-4,
     ],
   });
+  expect({
+    // The failed delete does not count.
+    op_count_total: txns - 1 + reads,
+    op_count_create_session: 1,
+    op_count_create: 2,
+    op_count_set_data: 1,
+    op_count_delete: 1,
+    op_count_multi: 1,
+    op_count_exists: 2,
+    op_count_get_data: 1,
+    op_count_get_children: 2,
+    op_count_sync: 1,
+  });
   expectSummary("connection_token_deficit", 1, 0);
   expectSummary("updatelatency", txns, [0, 2 * SETTLING]);
   expectSummary("readlatency", reads, [0, DELIVERY]);
