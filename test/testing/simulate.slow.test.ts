@@ -14,7 +14,7 @@ test("a naive lock fails when its session expires, and the timeline shows the pa
   expect(failure.message).toMatch(/partition \{/i);
   expect(failure.message).toContain("VIVARIUM_REPLAY=.vivarium/naive-");
   // Vitest cannot say which of several concurrent tests is running, so the command has no `-t`.
-  expect(failure.message).toMatch(/ npx vitest run test\/testing\/simulate\.slow\.test\.ts$/);
+  expect(failure.message).toMatch(/ npx vitest run test\/testing\/simulate\.slow\.test\.ts( --project[ =]\w+)*$/);
 });
 
 test("the report of a hang points out a process that is waiting for its own znode", async () => {
