@@ -19,7 +19,7 @@ import type { InspectedServer } from "./inspector.ts";
 import { Inspector } from "./inspector.ts";
 import type { Complete, FilePhase, Obstacle } from "./phase.ts";
 import { TRANSITIONS } from "./phase.ts";
-import { CheckSchedule } from "./schedule.ts";
+import { CheckScheduler } from "./scheduler.ts";
 import { describeChange, describeRestore, waitForStorage } from "./waits.ts";
 
 /** How often a suspended server is asked whether its own disk work has ended. */
@@ -53,7 +53,7 @@ export class FileCheck {
   readonly #parts: ServerParts;
   readonly #server: CheckedServer;
   readonly #inspector: Inspector;
-  readonly #schedule = new CheckSchedule();
+  readonly #scheduler = new CheckScheduler();
   #isExiting = false;
 
   constructor(parts: ServerParts, server: CheckedServer) {
@@ -81,7 +81,7 @@ export class FileCheck {
 
   /** A requested check has not ended, or the files are incomplete. */
   get isPending(): boolean {
-    return this.#schedule.isRequested || this.isSuspended || this.#isLogWaiting;
+    return this.#scheduler.isRequested || this.isSuspended || this.#isLogWaiting;
   }
 
   /** The log has found its file gone, and takes no write until a check has repaired that. */
@@ -120,7 +120,7 @@ export class FileCheck {
 
   /** Asks for a check that begins after this call. */
   request(): void {
-    if (this.isEnabled) this.#schedule.request();
+    if (this.isEnabled) this.#scheduler.request();
   }
 
   /** The server stops, and acknowledges nothing more. Only the first call counts. */
@@ -133,7 +133,7 @@ export class FileCheck {
   exit(cx: Context): boolean {
     this.requestLast();
     const phase = this.#phase;
-    if (phase.kind === "obstructed" ? this.#schedule.isRequested : this.isPending) return false;
+    if (phase.kind === "obstructed" ? this.#scheduler.isRequested : this.isPending) return false;
     const failures = [
       phase.kind === "obstructed"
         ? `the files may lack what a restart needs: ${phase.obstacle.detail}`
@@ -146,12 +146,12 @@ export class FileCheck {
   }
 
   deadline(): Millis {
-    const hasWork = this.#schedule.isRunning || (this.isEnabled && this.#server.log() !== undefined);
-    return hasWork ? this.#schedule.deadline(this.#isLogWaiting) : Infinity;
+    const hasWork = this.#scheduler.isRunning || (this.isEnabled && this.#server.log() !== undefined);
+    return hasWork ? this.#scheduler.deadline(this.#isLogWaiting) : Infinity;
   }
 
   onDeadline(cx: Context): void {
-    if (cx.now >= this.deadline()) this.#schedule.onDeadline(cx, this.#isLogWaiting, this.#begin);
+    if (cx.now >= this.deadline()) this.#scheduler.onDeadline(cx, this.#isLogWaiting, this.#begin);
   }
 
   // One check
@@ -260,7 +260,7 @@ export class FileCheck {
   #onEnded(cx: Context, error: StorageError | undefined, took: Millis): void {
     const hasResumed = this.isSuspended && error === undefined;
     const keepsFailing = this.isSuspended && error !== undefined && error.code !== "missing";
-    this.#schedule.onEnded(cx, keepsFailing ? RETRY_SHARE * took : 0);
+    this.#scheduler.onEnded(cx, keepsFailing ? RETRY_SHARE * took : 0);
     if (error === undefined) {
       this.#inspector.onComplete(cx, took);
       if (hasResumed) this.#enter(cx, { kind: "complete", failedInspections: 0 });
@@ -280,10 +280,10 @@ export class FileCheck {
   }
 
   verify(audit: Audit): void {
-    this.#schedule.verify(audit);
+    this.#scheduler.verify(audit);
     if (this.isSuspended) audit.mayIterate();
     const isSettled = this.#phase.kind === "complete" || this.#phase.kind === "obstructed";
-    audit.holds(isSettled || this.#schedule.isRunning, "the first attempt at a repair of the files is in progress");
+    audit.holds(isSettled || this.#scheduler.isRunning, "the first attempt at a repair of the files is in progress");
   }
 }
 

@@ -45,7 +45,7 @@ test("the checkers find bugs in the check and the repair of removed files", { ti
   const trials = {
     "late check": [
       removing("logs"),
-      patch("F8", "core/server/files/schedule.js", "cx.now + FILE_CHECK_INTERVAL", "cx.now + 11000"),
+      patch("F8", "core/server/files/scheduler.js", "cx.now + FILE_CHECK_INTERVAL", "cx.now + 11000"),
     ],
     "false alarm": [removing("logs"), patch("F8", CHECK, "!needsSuspension(found)", "false")],
     "no check before the exit": [

@@ -5,7 +5,7 @@ import type { RunningJob } from "../../storage/disk-runner.ts";
 import { verifyRunning } from "../../storage/disk-runner.ts";
 import type { Audit } from "../../verify.ts";
 
-export class CheckSchedule {
+export class CheckScheduler {
   #job: RunningJob | undefined;
   /** Undefined until the first deadline. */
   #dueAt: Millis | undefined;
