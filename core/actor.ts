@@ -6,6 +6,7 @@
  * outcomes cross the interface. The host contract is in docs/internals/architecture.md; `test/net/host/contract.test.ts` checks
  * both hosts against it.
  */
+import type { BufferPool } from "./base/buffer-pool.ts";
 
 /** A `T` that a plain `T` cannot be assigned to. The key is no symbol, so that `vivarium-client` has the same types. */
 export type Brand<T, Name extends string> = T & { readonly "~brand": Name };
@@ -159,6 +160,8 @@ export interface Context {
   halt(code: number, reason: string): void;
   /** Receives log lines and protocol events. */
   readonly facts: Facts;
+  /** @internal Keeps large txns, which `send` and `append` then need not copy. A host need not have one. */
+  readonly pool?: BufferPool | undefined;
 }
 
 /**

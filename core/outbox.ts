@@ -3,9 +3,11 @@
  * during one event, and passes it to an {@link EffectSink} in order when the handler has returned. Both hosts, the
  * simulator and the Node runtime, use it, so an event is atomic in both: a handler that throws leaves no effects.
  *
- * Slots and the byte arena are reused, so an event allocates nothing in the steady state.
+ * Slots and the byte arena are reused, so an event allocates nothing in the steady state. Bytes that the host's
+ * pool has are not copied.
  */
 import type { Address, ConnId, Context, DirectoryName, DiskOp, Facts, FileName, Millis } from "./actor.ts";
+import type { BufferPool } from "./base/buffer-pool.ts";
 import { copyBytes } from "./base/bytes.ts";
 import { invariant } from "./invariant.ts";
 import { released } from "./released.ts";
@@ -33,6 +35,8 @@ export interface EffectSink {
   inspect?(op: DiskOp): void;
   /** @internal */
   reclaim?(op: DiskOp): void;
+  /** @internal The next `send` or `append` is continued by the one after it. Without a pool, they would be one call. */
+  joinNext?(): void;
   /** Always the last effect of its event. */
   halt(code: number, reason: string): void;
 }
@@ -56,7 +60,7 @@ const Kind = {
   reclaim: 15,
 } as const;
 
-/** One effect. `id` is a ConnId or a DiskOp; `from` and `to` are arena bounds, offsets or lengths, by kind. */
+/** One effect. `id` is a ConnId or a DiskOp; `from` and `to` are bounds of bytes, offsets or lengths, by kind. */
 interface Slot {
   kind: number;
   id: number;
@@ -64,6 +68,10 @@ interface Slot {
   otherName: string;
   from: number;
   to: number;
+  /** The bytes of a send or an append, unless they are in the arena. */
+  pooled: Uint8Array | undefined;
+  /** See {@link EffectSink.joinNext}. */
+  isContinued: boolean;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -77,6 +85,8 @@ export class Outbox implements Context {
   now: Millis = 0;
   wall: Millis = 0;
   readonly facts: Facts;
+  /** @internal The host sets it before the first event. */
+  pool: BufferPool | undefined;
   /** What the host holds for a connection, this event's sends not included. */
   readonly #hostQueued: (conn: ConnId) => number;
 
@@ -144,12 +154,7 @@ export class Outbox implements Context {
     return conn;
   }
   send(conn: ConnId, bytes: Uint8Array, start: number = 0, end: number = bytes.length): void {
-    const from = this.#copy(bytes, start, end);
-    const last = this.#count === 0 ? undefined : this.#slots[this.#count - 1]!;
-    // A slot that was tallied must not grow, or `queued` would miss the difference.
-    if (last?.kind === Kind.send && last.id === conn && this.#tallied < this.#count && this.#halt === undefined) {
-      last.to = this.#used;
-    } else this.#slot(Kind.send, conn, "", "", from, this.#used);
+    this.#write(Kind.send, conn, "", bytes, start, end);
   }
   queued(conn: ConnId): number {
     for (; this.#tallied < this.#count; this.#tallied++) {
@@ -171,10 +176,7 @@ export class Outbox implements Context {
   }
 
   append(file: FileName, bytes: Uint8Array, start: number = 0, end: number = bytes.length): void {
-    const from = this.#copy(bytes, start, end);
-    const last = this.#count === 0 ? undefined : this.#slots[this.#count - 1]!;
-    if (last?.kind === Kind.append && last.name === file && this.#halt === undefined) last.to = this.#used;
-    else this.#slot(Kind.append, 0, file, "", from, this.#used);
+    this.#write(Kind.append, 0, file, bytes, start, end);
   }
   reserve(file: FileName, length: number): void {
     this.#slot(Kind.reserve, 0, file, "", length);
@@ -226,7 +228,7 @@ export class Outbox implements Context {
     if (this.#halt !== undefined) return;
     const index = this.#count++;
     if (index === this.#slots.length) {
-      this.#slots.push({ kind, id, name, otherName, from, to });
+      this.#slots.push({ kind, id, name, otherName, from, to, pooled: undefined, isContinued: false });
       return;
     }
     const slot = this.#slots[index]!;
@@ -236,11 +238,31 @@ export class Outbox implements Context {
     slot.otherName = otherName;
     slot.from = from;
     slot.to = to;
+    slot.isContinued = false;
+  }
+
+  /** A send or an append. It continues the last effect if that has the same target. */
+  #write(kind: number, id: number, name: string, bytes: Uint8Array, start: number, end: number): void {
+    invariant(this.#inEvent, "a context is valid during one event only");
+    invariant(start >= 0 && start <= end && end <= bytes.length, "bounds lie within the bytes given");
+    if (this.#halt !== undefined) return;
+    // A send that was tallied must not grow, or `queued` would miss the difference.
+    const closedSlots = kind === Kind.send ? this.#tallied : 0;
+    const last = this.#count > closedSlots ? this.#slots[this.#count - 1] : undefined;
+    const continues = last?.kind === kind && last.id === id && last.name === name;
+    if (this.pool?.has(bytes) === true) {
+      this.#slot(kind, id, name, "", start, end);
+      this.#slots[this.#count - 1]!.pooled = bytes;
+    } else {
+      const from = this.#copy(bytes, start, end);
+      if (continues && last.pooled === undefined) return void (last.to = this.#used);
+      this.#slot(kind, id, name, "", from, this.#used);
+    }
+    if (continues) last.isContinued = true;
   }
 
   /** Returns where the copy begins; it ends at `#used`. */
   #copy(bytes: Uint8Array, start: number, end: number): number {
-    invariant(start >= 0 && start <= end && end <= bytes.length, "bounds lie within the bytes given");
     const from = this.#used;
     const length = end - start;
     if (from + length > this.#arena.length) this.#grow(from + length);
@@ -259,6 +281,8 @@ export class Outbox implements Context {
 
   #reset(): void {
     released?.(this.#arena, 0, this.#used);
+    for (let i = 0; i < this.#count; i++) this.#slots[i]!.pooled = undefined;
+    this.pool?.endEvent(this.now);
     this.#draining = false;
     this.#count = 0;
     this.#used = 0;
@@ -271,11 +295,12 @@ export class Outbox implements Context {
   }
 
   #apply(slot: Slot, sink: EffectSink): void {
+    if (slot.isContinued) sink.joinNext?.();
     switch (slot.kind) {
       case Kind.connect:
         return sink.connect(slot.id as ConnId, slot.name as Address);
       case Kind.send:
-        return sink.send(slot.id as ConnId, this.#arena, slot.from, slot.to);
+        return sink.send(slot.id as ConnId, slot.pooled ?? this.#arena, slot.from, slot.to);
       case Kind.close:
         return sink.close(slot.id as ConnId, slot.from === NO_LIMIT ? undefined : slot.from);
       case Kind.pause:
@@ -283,7 +308,7 @@ export class Outbox implements Context {
       case Kind.resume:
         return sink.resume(slot.id as ConnId);
       case Kind.append:
-        return sink.append(slot.name as FileName, this.#arena, slot.from, slot.to);
+        return sink.append(slot.name as FileName, slot.pooled ?? this.#arena, slot.from, slot.to);
       case Kind.reserve:
         return sink.reserve(slot.name as FileName, slot.from);
       case Kind.sync:

@@ -1,9 +1,8 @@
 /**
  * Records the changes of a request in the pending state, and builds its txn (Java: PrepRequestProcessor.addChangeRecord
- * and its callers). prepare.ts has already validated the request.
+ * and its callers). prepare.ts has already validated the request. The txn's data are views of the request's body.
  */
 import type { Millis } from "../actor.ts";
-import { ByteArena } from "../base/arena.ts";
 import type { SessionId } from "../base/ids.ts";
 import { SESSION_NONE } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -21,15 +20,12 @@ import type { ChangeRecord, PendingChanges } from "./pending-changes.ts";
 export class ChangeRecorder {
   readonly #pending: PendingChanges;
   readonly #digestEnabled: boolean;
-  readonly #arena = new ByteArena();
   readonly ownerOptions: OwnerOptions;
 
   /** Shared by the sub-operations of the current request. */
   #zxid: Zxid = ZXID_ZERO;
   #time: Millis = 0;
   #session: SessionId = SESSION_NONE;
-  /** The request's body is already a private copy, so its data need not be copied again. */
-  bodyIsKept = false;
 
   constructor(pending: PendingChanges, config: ServerConfig) {
     const { digestEnabled, extendedTypesEnabled: extendedTypes, emulate353TTLNodes: emulate353 } = config;
@@ -44,15 +40,10 @@ export class ChangeRecorder {
     this.#session = session;
   }
 
-  /** A copy that lives as long as its txn. */
-  copy(bytes: Uint8Array, start: number, end: number): Uint8Array {
-    return this.#arena.keep(bytes, start, end);
-  }
-
   create(fields: CreateFields, path: string, acl: readonly Acl[], parentBefore: ChangeRecord): SubTxn {
     const zxid = this.#zxid;
     const ephemeral = fields.flags === 1 || fields.flags === 3;
-    const data = this.#keep(fields.data);
+    const { data } = fields;
     const prefix = this.#digestEnabled ? digestPrefix(path, data) : 0;
     const parent = this.#pending.change(parentBefore, zxid);
     // Wraps after 2^31 - 1; the tree then ignores it, as it is not greater.
@@ -118,18 +109,17 @@ export class ChangeRecorder {
   }
 
   setData(before: ChangeRecord, data: Uint8Array | null): SetDataTxn {
-    const kept = this.#keep(data);
-    const node = this.#change(before, (before.version + 1) | 0, kept);
+    const node = this.#change(before, (before.version + 1) | 0, data);
     return {
       type: OpCode.setData,
       path: node.path,
-      data: kept,
+      data,
       version: node.version,
       digestPrefix: node.digestPrefix,
     };
   }
 
-  /** Unlike {@link setData}, does not copy the data, and takes the version from the txn. */
+  /** Unlike {@link setData}, takes the version from the txn. */
   reconfig(before: ChangeRecord, txn: SetDataTxn): void {
     this.#change(before, txn.version, txn.data);
   }
@@ -150,9 +140,5 @@ export class ChangeRecorder {
     if (this.#digestEnabled) node.digestPrefix = digestPrefix(node.path, data) | 0;
     this.#pending.put(node);
     return node;
-  }
-
-  #keep(data: Uint8Array | null): Uint8Array | null {
-    return data === null || this.bodyIsKept ? data : this.#arena.keep(data);
   }
 }

@@ -67,10 +67,9 @@ export class LogAndSync implements TxnSink {
   }
 
   /** The log asserts that zxids ascend, and that it has not failed. */
-  logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void {
+  logTxn(cx: Context, request: Request, payload: Uint8Array): void {
     invariant(request.txn !== undefined, "only a request with a txn is logged");
-    invariant(length <= payload.length, "the payload holds the whole txn");
-    this.#log.append(cx, request.zxid, payload, 0, length);
+    this.#log.append(cx, request.zxid, payload);
     this.#lastLogged = request.zxid;
     this.#unsynced++;
     if (this.#state.bugs.ackBeforeSync) this.#next.onLogged(cx, request);

@@ -11,6 +11,7 @@
  * Only a multi is rolled back (prepare-multi.ts). This stage never changes the tree.
  */
 import type { Context, Millis } from "../actor.ts";
+import { ByteArena } from "../base/arena.ts";
 import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { nextZxid } from "../base/zxid.ts";
@@ -41,6 +42,7 @@ import { CONFIG_PATH, isReserved, parentPath, sequenceSuffix, topPart } from "..
 import { QuotaLog } from "./quota-log.ts";
 import { ChangeRecorder } from "./change-recorder.ts";
 import { deleteEphemerals } from "./close-session.ts";
+import { keepPayload, shareData } from "./payloads.ts";
 import type { ChangeRecord } from "./pending-changes.ts";
 import { PendingChanges } from "./pending-changes.ts";
 import { prepareMulti } from "./prepare-multi.ts";
@@ -52,13 +54,10 @@ import { WriteAccess } from "./write-access.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
 
-/** How many bits of its high half a digest keeps modulo 2^53. */
-const DIGEST_HIGH_BITS = 21;
-
 /** The next stage. */
 export interface TxnSink {
-  /** `payload[0..length)` is the encoded txn, borrowed for the call. */
-  logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void;
+  /** `payload` is the server's copy of the encoded txn; see payloads.ts. */
+  logTxn(cx: Context, request: Request, payload: Uint8Array): void;
 }
 
 export interface CreateFields {
@@ -76,6 +75,7 @@ export class PrepareStage {
   readonly #state: ServerState;
   readonly #next: TxnSink;
   readonly #record = new Writer(1024);
+  readonly #arena = new ByteArena();
   readonly #quotaLog = new QuotaLog();
   readonly #changes: ChangeRecorder;
   readonly #access: WriteAccess;
@@ -139,8 +139,12 @@ export class PrepareStage {
     this.#quotaLog.flush(cx);
     const w = this.#encode(request, txn);
     this.#state.stats.proposalSize(w.length);
-    this.#next.logTxn(cx, request, w.bytes, w.length);
+    const payload = keepPayload(cx, this.#arena, w.bytes, w.length);
     released?.(w.bytes, 0, w.length);
+    // Until here the data of a single write is a view of the request's body, which is only borrowed.
+    shareData(txn, payload);
+    request.payload = payload;
+    this.#next.logTxn(cx, request, payload);
   }
 
   /** Encodes the txn with the digest that the tree will have after it, and notes that digest for the apply stage. */
@@ -150,7 +154,6 @@ export class PrepareStage {
     if (this.#state.config.digestEnabled && txn.type !== OpCode.error) {
       const digest = this.pending.digest;
       request.digest = digest.to53();
-      request.digestTop = digest.high >>> DIGEST_HIGH_BITS;
       writeTxnDigest(w, { version: DIGEST_VERSION, high: digest.high, low: digest.low });
     }
     return w;
@@ -206,13 +209,10 @@ export class PrepareStage {
     }
   }
 
-  /** Copies the body once, which is cheaper than copying each operation's data. */
+  /** Copies the body once, which is cheaper than making a view of the payload for each operation's data. */
   #multi(body: Reader): Txn | number {
-    const kept = this.#changes.copy(body.bytes, body.offset, body.end);
-    this.#changes.bodyIsKept = true;
-    const txn = prepareMulti(this, new Reader(kept, 0, kept.length, body.lengthMax));
-    this.#changes.bodyIsKept = false;
-    return txn;
+    const kept = this.#arena.keep(body.bytes, body.offset, body.end);
+    return prepareMulti(this, new Reader(kept, 0, kept.length, body.lengthMax));
   }
 
   #reconfig(cx: Context, request: Request, body: Reader): Txn | number {
@@ -395,7 +395,6 @@ export class PrepareStage {
   verify(audit: Audit, outstanding: readonly Request[]): void {
     const last = outstanding.findLast(({ txn }) => txn !== undefined)?.zxid ?? this.#state.tree.lastProcessedZxid;
     audit.equal("the last prepared zxid", this.lastZxid, last);
-    audit.holds(!this.#changes.bodyIsKept, "a body counts as copied only while its multi is prepared");
     this.pending.verify(audit, last);
   }
 }
@@ -412,15 +411,6 @@ function isSequential(flags: number): boolean {
 
 function hasTtl(flags: number): boolean {
   return flags === 5 || flags === 6;
-}
-
-/** The bytes that were logged for a prepared request. A single server does not keep them, since it rarely needs them. */
-export function encodeAgain(request: Request): Uint8Array {
-  const { txn, digest, digestTop } = request;
-  const w = writeRecord(new Writer(), request, txn!);
-  const high = (digestTop << DIGEST_HIGH_BITS) | Math.floor(digest / 2 ** 32);
-  if (digest >= 0) writeTxnDigest(w, { version: DIGEST_VERSION, high, low: digest >>> 0 });
-  return w.bytes.subarray(0, w.length);
 }
 
 function writeRecord(w: Writer, { session, xid, zxid, time }: Request, txn: Txn): Writer {

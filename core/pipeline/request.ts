@@ -50,8 +50,8 @@ export class Request {
   txn: Txn | undefined = undefined;
   /** The tree digest that prepare predicted for this txn, modulo 2^53; -1 if there is none. */
   digest = -1;
-  /** Its remaining bits, on the server that has prepared the txn. */
-  digestTop = 0;
+  /** The encoded txn, on the server that has prepared it. Like the data of `txn`, it is valid until the txn is applied. */
+  payload: Uint8Array | undefined = undefined;
   /** A copy of the body, where the request has to wait before it is decoded. */
   body: Uint8Array | undefined = undefined;
   /** For a read that waits behind a write: the estimated size of its reply. */

@@ -89,6 +89,14 @@ export function writePacket(
   w.int(-1);
 }
 
+/** Like {@link writePacket}, but leaves out the `length` bytes of data. Returns where in `w` they belong. */
+export function writePacketAround(w: Writer, type: number, zxid: Zxid, length: number): number {
+  writePacket(w, type, zxid, null);
+  const dataAt = w.length - 4;
+  w.patchInt(dataAt - 4, length);
+  return dataAt;
+}
+
 /** A client's request on its way to the leader; `ids` are the identities of its connection. */
 export function writeRequestPacket(
   w: Writer,

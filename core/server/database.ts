@@ -71,7 +71,7 @@ export class Database {
     );
     if (txn.type === OpCode.createSession) this.sessions.add(request.session, txn.timeOut, cx.now);
     else if (txn.type === OpCode.closeSession) this.sessions.remove(request.session);
-    this.committedLog.add(request.zxid, payload);
+    this.committedLog.add(request.zxid, payload, cx.pool);
     cx.facts.applied(request.zxid, this.tree.treeDigest.to53());
   }
 

@@ -12,7 +12,7 @@ import { EXIT_DATA_DIRECTORY, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import type { Reader } from "../jute/reader.ts";
 import { ApplyStage } from "../pipeline/apply.ts";
 import { LogAndSync } from "../pipeline/log-and-sync.ts";
-import { encodeAgain, PrepareStage } from "../pipeline/prepare.ts";
+import { PrepareStage } from "../pipeline/prepare.ts";
 import type { LogSink } from "../pipeline/log-and-sync.ts";
 import type { Request } from "../pipeline/request.ts";
 import { LOCAL_OWNER } from "../pipeline/request.ts";
@@ -293,7 +293,8 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     const { state, role, log, logAndSync } = this.#serving!;
     if (!role.snapshots.abandon(cx) || !log.isAtRest) return undefined;
     const { tree, sessions } = state;
-    const unapplied = logAndSync.txns().map((request) => ({ zxid: request.zxid, payload: encodeAgain(request) }));
+    // These are copies, because the rewrite reads them in later events.
+    const unapplied = logAndSync.txns().map(({ zxid, payload }) => ({ zxid, payload: payload!.slice() }));
     const applied = tree.lastProcessedZxid;
     return { history: { tree, sessions: sessions.committed(), applied, isFuzzy: false, unapplied, log } };
   }
@@ -365,6 +366,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     else apply.apply(cx, request);
     role.snapshots.onApplied(cx, request.zxid);
     if (!this.#isDraining) this.#parts.onApplied(cx, request);
+    if (request.payload !== undefined) cx.pool?.release(request.payload);
   }
 
   onSnapshotDue(cx: Context): void {

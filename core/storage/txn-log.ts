@@ -6,7 +6,6 @@
  * crash between the two can then leave the later txns without the earlier ones.
  */
 import type { Context, DiskError, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
-import { copyBytes } from "../base/bytes.ts";
 import { adler32 } from "../base/checksums.ts";
 import { ZXID_ZERO, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -19,8 +18,6 @@ import { LOG_DIRECTORY, displayName, logFileName } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, logHeader } from "./formats.ts";
 import { makeMarks, markName } from "./history-marks.ts";
 import type { Audit } from "../verify.ts";
-import { released } from "../released.ts";
-import { SCRATCH_BYTES_MAX } from "../limits.ts";
 
 export type TxnLogConfig = Pick<
   ServerConfig,
@@ -43,8 +40,9 @@ export type LogProgress = "not-mine" | "waiting" | "durable" | "full" | "io" | "
 const PADDING_MARGIN = 4096;
 /** A standalone server keeps its oldest mark. That is this one, or else its start has written one. */
 const FIRST_MARK = markName("newestLog", nextZxid(ZXID_ZERO));
-/** A scratch buffer for one entry. The host copies it at once. */
-let frame = new Uint8Array(4096);
+/** A scratch buffer for the start of an entry. Its first four bytes, the high half of the checksum, stay zero. */
+const prefix = new Uint8Array(ENTRY_PREFIX_BYTES);
+const SUFFIX = Uint8Array.of(ENTRY_END);
 
 type Activity = "idle" | "syncing" | "marking" | "cutting" | "settling-cut";
 
@@ -140,25 +138,21 @@ export class TxnLog {
       this.#activity !== "cutting" && this.#activity !== "settling-cut",
       "nothing is appended while the tail is removed",
     );
-    const length = end - start;
-    const total = length + ENTRY_OVERHEAD_BYTES;
-    if (total > frame.length) frame = new Uint8Array(total * 2);
-    encodeEntry(payload, start, end, frame);
-
+    const total = end - start + ENTRY_OVERHEAD_BYTES;
     this.txnsSinceRoll++;
     this.bytesSinceRoll += total;
     this.#appendedZxid = zxid;
     if (this.#mustHold()) {
       if (this.#held.length === 0) this.#heldSince = zxid;
-      this.#held.raw(frame, 0, total);
+      writeEntry(this.#held, payload, start, end);
     } else {
       if (this.#file === undefined || this.#rolled) this.#open(cx, zxid);
       this.#filedZxid = zxid;
-      this.#write(cx, frame, total);
+      const file = this.#advance(cx, total);
+      cx.append(file, prefixOf(payload, start, end));
+      cx.append(file, payload, start, end);
+      cx.append(file, SUFFIX);
     }
-    // The first four bytes, the high half of the checksum, stay zero.
-    released?.(frame, 4, total);
-    if (frame.length > SCRATCH_BYTES_MAX) frame = new Uint8Array(4096);
     cx.facts.logged(zxid);
   }
 
@@ -309,7 +303,8 @@ export class TxnLog {
     this.#padded = header.length;
   }
 
-  #write(cx: Context, frames: Uint8Array, length: number): void {
+  /** Returns the file, padded if that is due, to which the caller must append `length` bytes. */
+  #advance(cx: Context, length: number): FileName {
     const file = this.#file!;
     const step = this.#config.preAllocSize;
     if (step > 0 && this.#position + PADDING_MARGIN >= this.#padded) {
@@ -318,15 +313,15 @@ export class TxnLog {
       if (this.#padded > step) this.#config.limits?.crossed?.("preAllocSize");
       cx.reserve(file, this.#padded);
     }
-    cx.append(file, frames, 0, length);
     this.#position += length;
+    return file;
   }
 
   /** Moves what was held into its file. Everything before it must be durable. */
   #release(cx: Context): void {
     if (this.#held.length === 0 || this.isSuspended) return;
     this.#open(cx, this.#heldSince);
-    this.#write(cx, this.#held.bytes, this.#held.length);
+    cx.append(this.#advance(cx, this.#held.length), this.#held.bytes, 0, this.#held.length);
     this.#held.clear();
     this.#filedZxid = this.#appendedZxid;
   }
@@ -414,20 +409,21 @@ export class TxnLog {
 export function encodeLog(payloads: readonly Uint8Array[]): Uint8Array {
   const w = new Writer();
   w.raw(logHeader());
-  for (const payload of payloads) {
-    const entry = new Uint8Array(payload.length + ENTRY_OVERHEAD_BYTES);
-    encodeEntry(payload, 0, payload.length, entry);
-    w.raw(entry);
-  }
+  for (const payload of payloads) writeEntry(w, payload, 0, payload.length);
   return w.bytes.subarray(0, w.length);
 }
 
-/** `entry` must begin with four zeros. */
-function encodeEntry(payload: Uint8Array, start: number, end: number, entry: Uint8Array): void {
-  patchInt(entry, 4, adler32(payload, start, end));
-  patchInt(entry, 8, end - start);
-  copyBytes(payload, start, end, entry, ENTRY_PREFIX_BYTES);
-  entry[ENTRY_PREFIX_BYTES + end - start] = ENTRY_END;
+function writeEntry(w: Writer, payload: Uint8Array, start: number, end: number): void {
+  w.raw(prefixOf(payload, start, end));
+  w.raw(payload, start, end);
+  w.raw(SUFFIX);
+}
+
+/** The checksum and the length. The result is valid until the next call. */
+function prefixOf(payload: Uint8Array, start: number, end: number): Uint8Array {
+  patchInt(prefix, 4, adler32(payload, start, end));
+  patchInt(prefix, 8, end - start);
+  return prefix;
 }
 
 /** Removes `op` from `ops`; false when it is not among them. */

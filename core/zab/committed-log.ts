@@ -5,6 +5,7 @@
  * Invariant: the entries are contiguous and in zxid order. The zxid just before the first entry is either known or
  * marked as unknown, because guessing it made Apache's learners miss txns (ZOOKEEPER-4352).
  */
+import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
@@ -55,8 +56,8 @@ export class CommittedLog {
     return this.#base;
   }
 
-  /** `payload` is kept, and must not be modified afterwards. */
-  add(zxid: Zxid, payload: Uint8Array): void {
+  /** `payload` is kept, and must not be modified afterwards. The payload that it displaces is released to `pool`. */
+  add(zxid: Zxid, payload: Uint8Array, pool?: BufferPool): void {
     invariant(zxid > this.#last, "txns are committed in zxid order");
     this.#last = zxid;
     if (this.#zxids.length < this.#limit) {
@@ -67,6 +68,7 @@ export class CommittedLog {
     const first = this.#first;
     this.#base = this.#zxids[first]!;
     this.#zxids[first] = zxid;
+    pool?.release(this.#payloads[first]!);
     this.#payloads[first] = payload;
     this.#first = first + 1 === this.#limit ? 0 : first + 1;
   }
@@ -76,6 +78,7 @@ export class CommittedLog {
     invariant(index >= 0 && index < this.length, "the committed log has the entry");
     return this.#zxids[this.#place(index)]!;
   }
+  /** Valid until the end of this event. */
   payloadAt(index: number): Uint8Array {
     return this.#payloads[this.#place(index)] ?? NOTHING;
   }

@@ -8,10 +8,10 @@
  */
 import type { OnReadOpts, Socket } from "node:net";
 import type { CloseCause, ConnId, Millis } from "../../core/actor.ts";
+import type { BufferPool } from "../../core/base/buffer-pool.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
 import { BareSocket, writeNow } from "./bare-socket.ts";
 import type { BareReader, Descriptor } from "./bare-socket.ts";
-import type { Chunks } from "./buffer-pool.ts";
 
 /** A link's callbacks to its host. They run from the event loop only, never within a call into the link. */
 export interface LinkEvents {
@@ -25,7 +25,7 @@ export interface LinkEvents {
 /** What all links of a host share. */
 export interface LinkHost {
   readonly events: LinkEvents;
-  readonly chunks: Chunks;
+  readonly pool: BufferPool;
   /** The actor may use its bytes only during one call. Not a Buffer, whose `slice` does not copy. */
   readonly readBuffer: Uint8Array;
   /** Counts the turns of the event loop. */
@@ -37,7 +37,9 @@ export interface LinkHost {
 /** The host has dialled a server, or accepted a connection of another member or of a client. */
 export type LinkOrigin = "dialled" | "peer" | "client";
 
-const NOTHING = Buffer.alloc(0);
+const NOTHING = new Uint8Array(0);
+/** A send queue grows in these steps, and then doubles. Few sizes make it likely that the pool has a spare. */
+const QUEUE_SIZES = [1024, 8 * 1024, 64 * 1024, 512 * 1024];
 /**
  * Closing a socket with unread bytes sends a reset, which may discard data that the peer has not read. So if the peer
  * is sending, the connection is only half-closed, and the peer gets this long to read and close. If the peer sent
@@ -61,7 +63,7 @@ export class Link implements BareReader {
   /** Set if writes may bypass the stream. */
   #descriptor: Descriptor | undefined;
   #lastReadTurn = -1;
-  #chunk: Buffer = NOTHING;
+  #chunk: Uint8Array = NOTHING;
   #used = 0;
   /** Bytes of the write that the kernel has not taken whole yet. */
   #inFlight = 0;
@@ -147,9 +149,9 @@ export class Link implements BareReader {
     const length = end - start;
     const needed = this.#used + length;
     if (needed > this.#chunk.length) {
-      const larger = this.#host.chunks.take(Math.max(needed, this.#chunk.length + 1));
+      const larger = this.#host.pool.take(queueSize(needed));
       if (this.#used > 0) larger.set(this.#chunk.subarray(0, this.#used));
-      this.#host.chunks.give(this.#chunk);
+      this.#host.pool.give(this.#chunk);
       this.#chunk = larger;
     }
     const chunk = this.#chunk;
@@ -172,12 +174,12 @@ export class Link implements BareReader {
     if ("encrypted" in this.#socket) return this.#writeThenRelease(chunk.subarray(0, length), chunk, length);
     const taken = this.#descriptor === undefined ? 0 : writeNow(this.#descriptor, chunk, length);
     if (typeof taken !== "number") {
-      this.#host.chunks.give(chunk);
+      this.#host.pool.give(chunk);
       return void this.stream().destroy(taken);
     }
     if (taken < length) this.stream().write(chunk.subarray(taken, length));
     if (taken === length || this.stream().writableLength === 0) {
-      this.#host.chunks.give(chunk);
+      this.#host.pool.give(chunk);
       if (this.#passedHighWater) setImmediate(() => this.#written());
       return;
     }
@@ -186,11 +188,11 @@ export class Link implements BareReader {
   }
 
   /** The first `length` bytes of `chunk` are in flight until the kernel has taken `bytes`. */
-  #writeThenRelease(bytes: Buffer, chunk: Buffer, length: number): void {
+  #writeThenRelease(bytes: Uint8Array, chunk: Uint8Array, length: number): void {
     this.#inFlight = length;
     this.stream().write(bytes, (error) => {
       if (error) return;
-      this.#host.chunks.give(chunk);
+      this.#host.pool.give(chunk);
       this.#inFlight = 0;
       this.#written();
     });
@@ -301,7 +303,7 @@ export class Link implements BareReader {
     this.#ended = true;
     this.#used = 0;
     this.#inFlight = 0;
-    this.#host.chunks.give(this.#chunk);
+    this.#host.pool.give(this.#chunk);
     this.#chunk = NOTHING;
   }
 
@@ -311,6 +313,11 @@ export class Link implements BareReader {
     if (error.code === "BADARGUMENTS") return "local";
     return error.code === "ECONNREFUSED" ? "refused" : "unreachable";
   }
+}
+
+function queueSize(needed: number): number {
+  for (const size of QUEUE_SIZES) if (needed <= size) return size;
+  return 2 ** Math.ceil(Math.log2(needed));
 }
 
 /** The option that makes a socket read into the shared buffer, which saves an allocation of 64 KiB for every read. */

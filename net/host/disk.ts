@@ -13,6 +13,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, DiskOp, DiskOutcome, FileEntry, FileName } from "../../core/actor.ts";
+import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
 import { SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
 import { isWindows } from "../platform.ts";
@@ -52,7 +53,7 @@ export interface Volumes {
 
 /** One step in a file's queue. It must call `finish` exactly once, when it is done. */
 type Step =
-  | { readonly kind: "write"; bytes: Buffer; length: number }
+  | { readonly kind: "write"; bytes: Uint8Array; length: number }
   /** `dropError` is set if appends before this sync were dropped; see {@link Disk.#dropQueuedAppends}. */
   | { readonly kind: "sync"; readonly op: DiskOp; dropError?: NodeJS.ErrnoException }
   | { readonly kind: "run"; readonly run: (file: OpenFile, finish: () => void) => void };
@@ -87,19 +88,22 @@ const ONE_HOP = process.platform === "linux" && fs.constants.O_DSYNC !== undefin
 /** The most that is written synchronously to a new file. A header fits in it. */
 const FIRST_BYTES = 64;
 const WRITE_BUFFER = 64 * 1024;
-/** Larger buffers are left to the collector. */
-const WRITE_BUFFER_KEPT = 4 * 1024 * 1024;
-const SPARE_BUFFERS = 4;
+/** The log's next batch begins in a buffer that would hold the last one, up to this size, so that it seldom grows. */
+const EXPECTED_BATCH_MAX = 4 * 1024 * 1024;
 /** The append position is remembered for this many closed files. Appends to any other go to its end. */
 const POSITIONS_KEPT = 128;
 const TXN_LOG_PREFIX = "log/version-2/log.";
 const SYNCED: DiskOutcome = { kind: "synced" };
 
-export type OpenDisk = (done: (op: DiskOp, outcome: DiskOutcome) => void, wantFlush: () => void) => Disk;
+export type OpenDisk = (
+  done: (op: DiskOp, outcome: DiskOutcome) => void,
+  wantFlush: () => void,
+  pool: BufferPool,
+) => Disk;
 
 /** For a host whose actor has its files in `volumes`. Their `version-2` directories must exist. */
 export function diskOn(volumes: Volumes): OpenDisk {
-  return (done, wantFlush) => new Disk(volumes, done, wantFlush);
+  return (done, wantFlush, pool) => new Disk(volumes, done, wantFlush, pool);
 }
 
 export class Disk {
@@ -115,12 +119,19 @@ export class Disk {
   readonly #closed: Set<OpenFile> = new Set();
   /** The transaction log that was appended to last. No purge removes it. */
   #currentLog: OpenFile | undefined;
-  readonly #spare: Buffer[] = [];
+  readonly #pool: BufferPool;
+  #expectedBatch = 0;
   #running = 0;
   #onIdle: (() => void) | undefined;
 
   /** `done` is called later, or during {@link flush}; `wantFlush` asks for a {@link flush} at the end of this turn. */
-  constructor(volumes: Volumes, done: (op: DiskOp, outcome: DiskOutcome) => void, wantFlush: () => void) {
+  constructor(
+    volumes: Volumes,
+    done: (op: DiskOp, outcome: DiskOutcome) => void,
+    wantFlush: () => void,
+    pool: BufferPool = new BufferPool(),
+  ) {
+    this.#pool = pool;
     this.#volumes = volumes;
     this.#done = done;
     this.#wantFlush = wantFlush;
@@ -134,18 +145,20 @@ export class Disk {
     const length = end - start;
     let step = file.steps.at(-1);
     if (step?.kind !== "write") {
-      step = { kind: "write", bytes: this.#spare.pop() ?? Buffer.allocUnsafeSlow(WRITE_BUFFER), length: 0 };
+      const expected = file === this.#currentLog ? this.#expectedBatch : 0;
+      step = { kind: "write", bytes: this.#takeBuffer(Math.max(length, expected)), length: 0 };
       this.#push(file, step);
     }
     const needed = step.length + length;
     if (needed > step.bytes.length) {
-      const bytes = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(needed)));
+      const bytes = this.#takeBuffer(needed);
       bytes.set(step.bytes.subarray(0, step.length));
-      // The smaller buffer is dropped, or the next batch would begin in it and be copied again.
+      this.#pool.give(step.bytes);
       step.bytes = bytes;
     }
     step.bytes.set(bytes.subarray(start, end), step.length);
     step.length = needed;
+    if (file === this.#currentLog) this.#expectedBatch = Math.min(needed, EXPECTED_BATCH_MAX);
   }
 
   reserve(name: FileName, length: number): void {
@@ -392,7 +405,7 @@ export class Disk {
    * header, and a kill between two trips through the thread pool is likely. The bytes are written again with the rest,
    * so any failure here is reported then.
    */
-  #createWithHeader(file: OpenFile, bytes: Buffer, length: number): void {
+  #createWithHeader(file: OpenFile, bytes: Uint8Array, length: number): void {
     const { O_RDWR, O_CREAT, O_EXCL } = fs.constants;
     try {
       file.fd = fs.openSync(file.path, O_RDWR | O_CREAT | O_EXCL, file.mode);
@@ -403,7 +416,7 @@ export class Disk {
     if (file.fd >= 0) this.#volumes.inventory?.onChanged(file.name, "written");
   }
 
-  #write(file: OpenFile, bytes: Buffer, length: number, then: () => void): void {
+  #write(file: OpenFile, bytes: Uint8Array, length: number, then: () => void): void {
     this.#open(file, "append", (openError) => {
       if (openError !== undefined) return this.#fail(file, openError, then);
       if (file.failure !== undefined) return then();
@@ -417,7 +430,7 @@ export class Disk {
     });
   }
 
-  #writeDurably(file: OpenFile, bytes: Buffer, length: number, op: DiskOp): void {
+  #writeDurably(file: OpenFile, bytes: Uint8Array, length: number, op: DiskOp): void {
     const inTwoHops = (): void => this.#write(file, bytes, length, () => this.#sync(file, op));
     this.#open(file, "append", (openError) => {
       if (openError !== undefined || file.failure !== undefined) return inTwoHops();
@@ -436,12 +449,12 @@ export class Disk {
     });
   }
 
-  #written(file: OpenFile, bytes: Buffer, length: number, error: NodeJS.ErrnoException | undefined): void {
+  #written(file: OpenFile, bytes: Uint8Array, length: number, error: NodeJS.ErrnoException | undefined): void {
     if (error === undefined) {
       file.direct?.appended(bytes, length, file.position);
       file.position += length;
     } else file.failure ??= error;
-    this.#recycle(bytes);
+    this.#pool.give(bytes);
   }
 
   #sync(file: OpenFile, op: DiskOp, dropError?: NodeJS.ErrnoException): void {
@@ -477,7 +490,7 @@ export class Disk {
     if (failure.code === "ENOENT") this.#forget(file);
     const waiting = file.steps.splice(0);
     for (const step of waiting) {
-      if (step.kind === "write") this.#recycle(step.bytes);
+      if (step.kind === "write") this.#pool.give(step.bytes);
       else file.steps.push(step.kind === "sync" ? { ...step, dropError: failure } : step);
     }
   }
@@ -602,8 +615,8 @@ export class Disk {
     return busy;
   }
 
-  #recycle(bytes: Buffer): void {
-    if (bytes.length <= WRITE_BUFFER_KEPT && this.#spare.length < SPARE_BUFFERS) this.#spare.push(bytes);
+  #takeBuffer(length: number): Uint8Array {
+    return this.#pool.take(length <= WRITE_BUFFER ? WRITE_BUFFER : 2 ** Math.ceil(Math.log2(length)));
   }
 
   #fail(file: OpenFile, error: NodeJS.ErrnoException, then: () => void): void {

@@ -11,6 +11,7 @@
 import { performance } from "node:perf_hooks";
 import type { Actor, ConnId, Context, DiskOp, DiskOutcome, Facts, Millis, Port } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
+import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { Disk, OpenDisk } from "./disk.ts";
@@ -24,7 +25,7 @@ export interface NetHostOptions {
   readonly openDisk?: OpenDisk | undefined;
   readonly listeners?: readonly Listener[] | undefined;
   readonly dialling?: Dialling | undefined;
-  /** Uses plain connections below Node's streams where that is possible; see bare-socket.ts. Servers set it. */
+  /** Uses connections below Node's streams where that is possible; see bare-socket.ts. Servers set it. */
   readonly bareSockets?: boolean | undefined;
   readonly facts?: Facts | undefined;
   /** False for an actor that never reads `wall`, which is then 0. That saves a clock reading per event. */
@@ -89,10 +90,12 @@ export class NetHost {
     this.#facts = options.facts ?? NO_FACTS;
     this.#wallClock = options.wallClock ?? true;
     this.#outbox = new Outbox(this.#facts, (conn) => this.#tcp.queued(conn));
-    this.#tcp = new Tcp(this.#tcpEvents(), () => this.#outbox.nextConn(), options.dialling, options.bareSockets);
+    const pool = (this.#outbox.pool = new BufferPool());
+    this.#tcp = new Tcp(this.#tcpEvents(), () => this.#outbox.nextConn(), pool, options.dialling, options.bareSockets);
     this.#disk = options.openDisk?.(
       (op, outcome) => this.#diskDone(op, outcome),
       () => this.#wantTurn(),
+      pool,
     );
     this.#effects = new Effects(this.#tcp, this.#disk, (code, reason) => this.#stop(code, reason));
     this.#wake = new Wake(monotonicNow, () => this.#wantTurn());

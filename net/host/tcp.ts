@@ -8,10 +8,10 @@ import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { Duplex } from "node:stream";
 import type { CertificateExpiry } from "../../core/config.ts";
 import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
+import type { BufferPool } from "../../core/base/buffer-pool.ts";
 import { BareSockets } from "./bare-socket.ts";
 import type { BareSocket } from "./bare-socket.ts";
 import { bindAddress, hostToListenOn } from "./bind-address.ts";
-import { Chunks } from "./buffer-pool.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
 import { Link, detailOf, readInto } from "./connection.ts";
@@ -106,13 +106,19 @@ export class Tcp {
   #accepting = false;
   #onQuiet: (() => void) | undefined;
 
-  constructor(events: TcpEvents, nextConn: () => ConnId, dialling: Dialling = {}, bareSockets = false) {
+  constructor(
+    events: TcpEvents,
+    nextConn: () => ConnId,
+    pool: BufferPool,
+    dialling: Dialling = {},
+    bareSockets = false,
+  ) {
     const gone = (link: Link): void => {
       this.#links.delete(link.conn);
       this.#lingering.delete(link);
       if (this.#lingering.size === 0) this.#onQuiet?.();
     };
-    this.#linkHost = { events, chunks: new Chunks(), readBuffer: new Uint8Array(READ_BUFFER), turn: 0, gone };
+    this.#linkHost = { events, pool, readBuffer: new Uint8Array(READ_BUFFER), turn: 0, gone };
     const warn = events.log.bind(events, "warn");
     this.#bareSockets = new BareSockets(bareSockets, this.#linkHost.readBuffer, warn);
     this.#dialling = dialling;
@@ -199,9 +205,7 @@ export class Tcp {
     socket.once("error", refused);
     socket.once("secureConnect", () => {
       socket.off("error", refused);
-      socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
-        link.received(new Uint8Array(buffer, byteOffset, length));
-      });
+      this.#readStream(socket, link);
       connected();
     });
   }
@@ -320,12 +324,16 @@ export class Tcp {
     this.handshaking.end(socket);
     const conn = this.#nextConn();
     const link = this.#add(conn, socket, isPeerPort({ port }) ? "peer" : "client");
-    socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
-      link.received(new Uint8Array(buffer, byteOffset, length));
-    });
+    this.#readStream(socket, link);
     this.#events.accepted(conn, port, from, subject);
     if (link.wantsBytes) socket.resume();
     else socket.pause();
+  }
+
+  #readStream(socket: Socket, link: Link): void {
+    socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
+      link.received(new Uint8Array(buffer, byteOffset, length));
+    });
   }
 
   get listeners(): Listener[] {

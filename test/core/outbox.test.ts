@@ -1,6 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Address, ConnId, DirectoryName, FileName } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
+import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
 import { ascii } from "../support/bytes.ts";
@@ -154,4 +155,25 @@ test("outbox: an event with a large output is buffered completely", () => {
   let length = 0;
   outbox.drain({ ...recorder([]), send: (_conn, arena, start, end) => void (length = end - start + arena[1]! - 97) });
   expect(length).toBe(5_000_001);
+});
+
+test("outbox: pooled bytes reach the sink uncopied and in order, even if their event has released them", () => {
+  const outbox = create();
+  const pool = (outbox.pool = new BufferPool(4));
+  const conn = 1 as ConnId;
+  const kept = pool.keep(ascii("large"));
+  outbox.begin(1, 0);
+  for (const bytes of [ascii("a"), kept, ascii("b"), ascii("c")]) outbox.send(conn, bytes);
+  outbox.append(FILE, kept, 1, 4);
+  pool.release(kept);
+  pool.keep(ascii("other"));
+  expect(outbox.queued(conn)).toBe(8);
+  const lines: string[] = [];
+  const sink = { ...recorder(lines), joinNext: () => void lines.push("join") };
+  const [send, append] = [vi.spyOn(sink, "send"), vi.spyOn(sink, "append")];
+  outbox.drain(sink);
+  expect(lines).toEqual(["join", "send 1 a", "join", "send 1 large", "send 1 bc", "append log/a arg"]);
+  expect(send.mock.calls[1][1]).toBe(kept);
+  expect(append.mock.calls[0][1]).toBe(kept);
+  expect(pool.spareBytes).toBe(5);
 });

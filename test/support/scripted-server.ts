@@ -67,8 +67,8 @@ export class ScriptedLeader {
     this.state.sessions.beginRole("leader", 0);
     this.#apply = new ApplyStage(this.state, undefined, new Replies(this.state.stats));
     this.prepare = new PrepareStage(this.state, {
-      logTxn: (cx, request, payload, length) => {
-        this.proposals.push(payload.slice(0, length));
+      logTxn: (cx, request, payload) => {
+        this.proposals.push(payload);
         this.#apply.apply(cx, request);
         this.prepare.pending.applied(request.zxid);
       },

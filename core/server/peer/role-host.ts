@@ -87,7 +87,8 @@ export class PeerRoleHost implements RoleHost {
     this.#life.beforeApply(proposal);
     const { kind, roleState } = this.#life.inRole;
     roleState.apply.apply(cx, request);
-    if (kind === "serving" || !this.#parts.bugs.syncedTxnsNotRemembered) this.committedLog.add(request.zxid, payload);
+    if (kind === "serving" || !this.#parts.bugs.syncedTxnsNotRemembered)
+      this.committedLog.add(request.zxid, payload, cx.pool);
     roleState.snapshots.onApplied(cx, request.zxid);
     this.#parts.onApplied(cx, request);
   }

@@ -263,6 +263,7 @@ export class AuthenticatedPeer implements Actor {
         return cx.wall;
       },
       facts: cx.facts,
+      pool: cx.pool,
       connect: (remote) => {
         const conn = cx.connect(remote);
         if (this.#auth.initiate !== undefined)

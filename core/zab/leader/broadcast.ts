@@ -10,7 +10,6 @@
  * exactly the zxids after it, up to lastProposed.
  */
 import type { Context, DiskOp, DiskOutcome, Millis, ServerMark } from "../../actor.ts";
-import { ByteArena } from "../../base/arena.ts";
 import { Deque } from "../../base/deque.ts";
 import { ZXID_COUNTER_MAX, ZXID_ZERO, counterOf } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -55,7 +54,6 @@ export class Broadcast implements TxnSink, LogSink {
   readonly #table: LearnerTable;
   readonly #log: LogAndSync;
   readonly #proposals: Proposals;
-  readonly #payloads = new ByteArena();
   readonly #barriers = new Deque<Barrier>();
   /** The zxid at which the epoch began. No txn has it. */
   readonly begin: Zxid;
@@ -112,8 +110,8 @@ export class Broadcast implements TxnSink, LogSink {
 
   // Proposing
 
-  /** Proposes a prepared txn, and logs it. `payload` is valid during the call only. */
-  logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void {
+  /** Proposes a prepared txn, and logs it. */
+  logTxn(cx: Context, request: Request, payload: Uint8Array): void {
     const { zxid, txn } = request;
     // Dropping the txn is safe: no server has seen it, and its client is disconnected when the role ends.
     if (this.#ending !== undefined) return;
@@ -127,16 +125,15 @@ export class Broadcast implements TxnSink, LogSink {
 
     // The configuration comes first, because a proposal takes its quorum rule from the view when it is added.
     if (txn.type === OpCode.reconfig) this.#proposeConfig(cx, request);
-    const kept = this.#payloads.keep(payload, 0, length);
-    this.#proposals.add(request, kept);
+    this.#proposals.add(request, payload);
     this.#lastProposed = zxid;
     cx.facts.proposed(zxid);
     this.#host.state.stats.totals.proposals++;
 
     // PROPOSAL need not wait for the local disk, because the leader counts itself only in onLogged.
-    this.#table.propose(cx, zxid, payload, 0, length);
-    this.#boundBacklog(zxid, length);
-    this.#log.logTxn(cx, request, payload, length);
+    this.#table.propose(cx, zxid, payload);
+    this.#boundBacklog(zxid, payload.length);
+    this.#log.logTxn(cx, request, payload);
   }
 
   /**

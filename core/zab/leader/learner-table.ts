@@ -8,9 +8,9 @@ import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
 import type { Limits } from "../../limits.ts";
-import { SCRATCH_BYTES_MAX } from "../../limits.ts";
 import { PacketType, writeActivate, writePacket } from "../../protocol/quorum-packets.ts";
 import type { LearnerLink } from "./learner-link.ts";
+import { SharedPackets } from "./shared-packets.ts";
 import { invariant } from "../../invariant.ts";
 import type { Audit } from "../../verify.ts";
 
@@ -20,8 +20,8 @@ export class LearnerTable {
   readonly #byConn = new Map<ConnId, LearnerLink>();
   /** The same, in order of arrival. */
   #links: readonly LearnerLink[] = [];
-  readonly #forFollowers = new Writer(1024);
-  readonly #forObservers = new Writer(0);
+  readonly #forFollowers = new SharedPackets();
+  readonly #forObservers = new SharedPackets();
   readonly #scratch = new Writer(1024);
   #observersLive = 0;
   #followersLive = 0;
@@ -86,28 +86,28 @@ export class LearnerTable {
 
   // Packets for all learners
 
-  propose(cx: Context, zxid: Zxid, payload: Uint8Array, start: number, end: number): void {
+  propose(cx: Context, zxid: Zxid, payload: Uint8Array): void {
     if (this.#followersLive === 0) return;
-    writePacket(this.#forFollowers, PacketType.proposal, zxid, payload, start, end);
+    this.#forFollowers.addTxn(cx, PacketType.proposal, zxid, payload);
     if (this.#forFollowers.length > this.#limits.learnerBatchBytes) this.sendShared(cx);
   }
 
   commit(cx: Context, zxid: Zxid, payload: Uint8Array): void {
-    if (this.#followersLive > 0) writePacket(this.#forFollowers, PacketType.commit, zxid, null);
+    if (this.#followersLive > 0) writePacket(this.#forFollowers.writer, PacketType.commit, zxid, null);
     if (this.#observersLive === 0) return;
-    writePacket(this.#forObservers, PacketType.inform, zxid, payload);
+    this.#forObservers.addTxn(cx, PacketType.inform, zxid, payload);
     if (this.#forObservers.length > this.#limits.learnerBatchBytes) this.sendShared(cx);
   }
 
   /** The commit of a reconfig: `designated` leads from now on. */
   commitAndActivate(zxid: Zxid, payload: Uint8Array, designated: number): void {
-    if (this.#followersLive > 0) writeActivate(this.#forFollowers, zxid, designated, null);
-    if (this.#observersLive > 0) writeActivate(this.#forObservers, zxid, designated, payload);
+    if (this.#followersLive > 0) writeActivate(this.#forFollowers.writer, zxid, designated, null);
+    if (this.#observersLive > 0) writeActivate(this.#forObservers.writer, zxid, designated, payload);
   }
 
   ping(lastProposed: Zxid): void {
-    if (this.#followersLive > 0) writePacket(this.#forFollowers, PacketType.ping, lastProposed, null);
-    if (this.#observersLive > 0) writePacket(this.#forObservers, PacketType.ping, lastProposed, null);
+    if (this.#followersLive > 0) writePacket(this.#forFollowers.writer, PacketType.ping, lastProposed, null);
+    if (this.#observersLive > 0) writePacket(this.#forObservers.writer, PacketType.ping, lastProposed, null);
   }
 
   /** Sends the shared buffers. Called at the end of every event. */
@@ -117,8 +117,8 @@ export class LearnerTable {
       if (link.isLive) this.#sendShared(cx, link);
       link.sharedSent = 0;
     }
-    restart(this.#forFollowers);
-    restart(this.#forObservers);
+    this.#forFollowers.clear();
+    this.#forObservers.clear();
   }
 
   // Packets for one learner
@@ -147,7 +147,7 @@ export class LearnerTable {
     return overrun;
   }
 
-  #shared(link: LearnerLink): Writer {
+  #shared(link: LearnerLink): SharedPackets {
     return link.observer ? this.#forObservers : this.#forFollowers;
   }
 
@@ -157,7 +157,7 @@ export class LearnerTable {
     if (shared.length === from) return;
     link.sharedSent = shared.length;
     this.#count(cx, link, shared.length - from);
-    cx.send(link.conn, shared.bytes, from, shared.length);
+    shared.send(cx, link.conn, from);
   }
 
   /** Checks the queue length only once per batch, because `cx.queued` is not free. */
@@ -188,9 +188,4 @@ export class LearnerTable {
       link.catchUp?.verify(audit);
     }
   }
-}
-
-function restart(w: Writer): void {
-  w.clear();
-  if (w.bytes.length > SCRATCH_BYTES_MAX) w.bytes = new Uint8Array(1024);
 }

@@ -19,6 +19,7 @@ import { Reader } from "../../jute/reader.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { LogSink } from "../../pipeline/log-and-sync.ts";
 import { LogAndSync } from "../../pipeline/log-and-sync.ts";
+import { keepPayload } from "../../pipeline/payloads.ts";
 import { Request } from "../../pipeline/request.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import type { TxnDigest, TxnEntry } from "../../protocol/txns.ts";
@@ -120,7 +121,7 @@ export class LearnerLog implements LogSink {
     if (zxid <= this.#last) return undefined;
 
     // The txn is decoded from a copy, because it outlives the packet.
-    const payload = this.#arena.keep(data ?? NO_BYTES);
+    const payload = data === null ? NO_BYTES : keepPayload(cx, this.#arena, data, data.length);
     const entry = readTxnEntry(this.#reader.reset(payload, 0, payload.length));
     if (entry === undefined)
       return invalid(cx, "message", `the leader proposed ${formatZxid(zxid)}, which cannot be decoded`);
@@ -156,7 +157,7 @@ export class LearnerLog implements LogSink {
     const { stats } = this.#host.state;
     stats.totals.proposalsReceived++;
     stats.proposalLatency.addElapsed(cx.wall - request.time);
-    this.#logAndSync.logTxn(cx, request, payload, payload.length);
+    this.#logAndSync.logTxn(cx, request, payload);
 
     // A slow disk pauses reading from the leader, which bounds the memory. #considerBacklog resumes it.
     this.#backlog += payload.length;

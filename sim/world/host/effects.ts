@@ -1,6 +1,7 @@
 /** Applies the I/O that an actor requested to the simulated network and disk, in order. */
 import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../../core/actor.ts";
 import { ByteArena } from "../../../core/base/arena.ts";
+import { Writer } from "../../../core/jute/writer.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
 import type { Disk, DiskRequest } from "../disk/disk.ts";
@@ -33,6 +34,9 @@ export class Effects implements EffectSink {
   readonly #touched: Side[] = [];
   #touchedCount = 0;
   readonly #written: ByteArena = new ByteArena();
+  /** The pieces of one send or append are joined, so that a run does not depend on which bytes were pooled. */
+  readonly #pieces = new Writer(0);
+  #isContinued = false;
 
   constructor(host: NetworkUser, network: Network, disk: Disk, trace: Trace, halted: (halt: Halt) => void) {
     this.#host = host;
@@ -73,6 +77,7 @@ export class Effects implements EffectSink {
     if (this.#trace.wordy) this.#trace.effect(`connect conn ${conn} to ${to}`);
   }
   send(conn: ConnId, bytes: Uint8Array, start: number, end: number): void {
+    if (this.#isPiece) return this.#join(bytes, start, end, (whole, length) => this.send(conn, whole, 0, length));
     this.#trace.mix(end - start);
     if (this.#trace.wordy) this.#trace.effect(`send conn ${conn} ${end - start} bytes`);
     const side = this.#sides.get(conn);
@@ -99,6 +104,7 @@ export class Effects implements EffectSink {
   }
 
   append(file: FileName, bytes: Uint8Array, start: number, end: number): void {
+    if (this.#isPiece) return this.#join(bytes, start, end, (whole, length) => this.append(file, whole, 0, length));
     this.#submit("append", 0, file, "", 0, end - start, this.#written.keep(bytes, start, end));
   }
   reserve(file: FileName, length: number): void {
@@ -140,6 +146,20 @@ export class Effects implements EffectSink {
     // A graceful shutdown flushes its connections.
     if (code === 0) for (const side of this.#sides.values()) side.close();
     this.#halted({ kind: "halted", code, reason });
+  }
+
+  joinNext(): void {
+    this.#isContinued = true;
+  }
+  get #isPiece(): boolean {
+    return this.#isContinued || this.#pieces.length > 0;
+  }
+  #join(bytes: Uint8Array, start: number, end: number, write: (whole: Uint8Array, length: number) => void): void {
+    this.#pieces.raw(bytes, start, end);
+    if (this.#isContinued) return void (this.#isContinued = false);
+    const { length } = this.#pieces;
+    this.#pieces.length = 0;
+    write(this.#pieces.bytes, length);
   }
 
   #submit(verb: DiskVerb, op: number, name: string, otherName = "", offset = 0, length = 0, bytes?: Uint8Array): void {

@@ -1,5 +1,6 @@
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
+import { BufferPool } from "../../../core/base/buffer-pool.ts";
 import { invariant } from "../../../core/invariant.ts";
 import { Outbox } from "../../../core/outbox.ts";
 import type { Clock } from "./clock.ts";
@@ -20,6 +21,9 @@ import { enterHandler, leaveHandler, takeTripped } from "../kernel/tripwires.ts"
 import type { Observers } from "./observer.ts";
 import type { Network } from "../network/network.ts";
 import type { Range } from "../../base/random.ts";
+
+/** Far below a real host's threshold, so that every run has txns on both sides of it. It changes no run's hash. */
+const POOLED_FROM = 80;
 
 /** The parts of the world that a host uses. */
 export interface HostWorld {
@@ -504,6 +508,8 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   }
 
   #newOutbox(): Outbox {
-    return new Outbox(this.#facts, (conn) => this.#effects.queued(conn));
+    const outbox = new Outbox(this.#facts, (conn) => this.#effects.queued(conn));
+    outbox.pool = new BufferPool(POOLED_FROM);
+    return outbox;
   }
 }

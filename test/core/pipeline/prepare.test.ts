@@ -60,8 +60,8 @@ function begin(config: Partial<ServerConfig> = {}, reconfig?: ReconfigGate): voi
   outstanding = [];
   disk = new MemoryDisk();
   prepare = new PrepareStage(state, {
-    logTxn: (_cx, request, payload, length) => {
-      const entry = readTxnEntry(new Reader(payload.slice(0, length)));
+    logTxn: (_cx, request, payload) => {
+      const entry = readTxnEntry(new Reader(payload));
       expect(entry).toBeDefined();
       outstanding.push(request);
     },

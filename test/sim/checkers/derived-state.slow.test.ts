@@ -1,6 +1,6 @@
 /** The audit of derived state (V1), and the poisoning of released bytes. */
 import { expect, test } from "vitest";
-import { ByteArena } from "../../../core/base/arena.ts";
+import { BufferPool } from "../../../core/base/buffer-pool.ts";
 import { Renewals } from "../../../core/client/renewals.ts";
 import { ChunkBuffer } from "../../../core/jute/chunks.ts";
 import { Writer } from "../../../core/jute/writer.ts";
@@ -15,7 +15,6 @@ import { CursorRegistry } from "../../../core/tree/preorder-cursor.ts";
 import { Slab } from "../../../core/tree/slab.ts";
 import { Records } from "../../../core/watch/records.ts";
 import { WatchTable } from "../../../core/watch/watch-table.ts";
-import { Broadcast } from "../../../core/zab/leader/broadcast.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { finding } from "../../../sim/base/finding.ts";
 import type { Step } from "../../../sim/index.ts";
@@ -98,18 +97,7 @@ test("a learner keeps nothing for a local session whose writes are answered", ()
 });
 
 test("a run fails if a txn keeps a view of the writer that encoded it", () => {
-  let isProposing = false;
-  const keepsView = (): void => {
-    around(Broadcast, "logTxn", (original, _, ...all) => {
-      isProposing = true;
-      original(...all);
-    })();
-    around(ByteArena, "keep", (original, _, bytes, from, to) => {
-      if (!isProposing) return original(bytes, from, to);
-      isProposing = false;
-      return bytes.subarray(from, to);
-    })();
-  };
+  const keepsView = around(BufferPool, "keep", (_original, _, bytes) => bytes);
   expect(violationWith(keepsView, ENSEMBLE)).toBeDefined();
   expect(released).toBeUndefined();
 });
