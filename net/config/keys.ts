@@ -64,7 +64,7 @@ const PORTS: readonly KeyRow[] = [
     "bareSockets",
     flag,
     true,
-    "use Node's undocumented TCP handles on ports without TLS, which is faster; false = use net.Socket; not in Apache",
+    "use Node's undocumented TCP and TLS handles, which is faster; false = use net.Socket; not in Apache",
     (d, v) => (d.bareSockets = v),
   ),
   row("client.portUnification", flag, false, "plain and TLS on clientPort", (d, v) => (d.portUnification = v)),

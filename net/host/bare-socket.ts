@@ -9,6 +9,7 @@
 import fs from "node:fs";
 import net from "node:net";
 import { isWindows } from "../platform.ts";
+import { TLS_METHODS, readDirectly } from "./bare-tls.ts";
 
 /** The members of Node's TCPWrap that are used. Numeric results are 0, or a negative error. */
 interface Handle {
@@ -43,7 +44,12 @@ function usable(handle: Handle | undefined, methods: readonly string[] = METHODS
   if (handle === undefined) throw new Error("a socket has no handle");
   const missing = methods.find((name) => typeof Reflect.get(handle, name) !== "function");
   if (missing !== undefined) throw new Error(`a handle lacks ${missing}`);
-  if (handle.fd >= 0 && typeof handle.bytesRead === "number") return handle;
+  if (typeof handle.bytesRead === "number") return handle;
+  throw new Error("a handle lacks bytesRead");
+}
+
+function withDescriptor(handle: Handle): Handle {
+  if (handle.fd >= 0) return handle;
   throw new Error("a handle has no descriptor");
 }
 
@@ -67,7 +73,7 @@ export class BareSockets {
   /** If it can, makes a listening `server` pass its connections to `accepted` instead of emitting `connection`. */
   accept(server: net.Server, keepAlive: boolean, accepted: (socket: BareSocket) => void): void {
     this.#attempt(() => {
-      const listening = usable(handleOf(server), [...METHODS, "onconnection"]);
+      const listening = withDescriptor(usable(handleOf(server), [...METHODS, "onconnection"]));
       const { onconnection } = listening;
       listening.onconnection = (error, handle) => {
         const socket =
@@ -82,7 +88,16 @@ export class BareSockets {
 
   /** For {@link writeNow} on a connected socket without TLS. Undefined if that is not possible. */
   descriptorOf(socket: net.Socket): Descriptor | undefined {
-    return socket.destroyed ? undefined : this.#attempt(() => usable(handleOf(socket)));
+    return socket.destroyed ? undefined : this.#attempt(() => withDescriptor(usable(handleOf(socket))));
+  }
+
+  /** If it can, makes a `socket` whose TLS handshake is over pass most of its bytes to `reader`; see bare-tls.ts. */
+  readTls(socket: net.Socket, reader: Pick<BareReader, "onRead">): void {
+    if (socket.destroyed) return;
+    this.#attempt(() => {
+      const handle = usable(handleOf(socket), TLS_METHODS);
+      readDirectly(socket, handle, this.#readBuffer, (length) => reader.onRead(length));
+    });
   }
 
   fail(error: unknown): void {

@@ -334,6 +334,7 @@ export class Tcp {
     socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
       link.received(new Uint8Array(buffer, byteOffset, length));
     });
+    if ("encrypted" in socket) this.#bareSockets.readTls(socket, link);
   }
 
   get listeners(): Listener[] {

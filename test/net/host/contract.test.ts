@@ -32,6 +32,7 @@ describe.each([
   ["net", () => new NetWorld({ bareSockets: true })],
   ["net, with Node's streams", () => new NetWorld({ bareSockets: false })],
   ["net, with TLS", () => new NetWorld({ tls: TLS, bareSockets: true })],
+  ["net, with TLS and Node's streams", () => new NetWorld({ tls: TLS, bareSockets: false })],
 ] as [string, () => World][])("the I/O host contract on %s", (_name, make) => {
   let world: World;
   const all: Running[] = [];
