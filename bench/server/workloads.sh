@@ -3,7 +3,7 @@
 # W_UNIT, W_WARM_MAX (seconds; empty: as -W says) and W_HEAP (heap for servers that take one, in MB; empty: default).
 
 STANDARD_WORKLOADS="W1 W2 W3 W4 W5 W6 W7 W8"
-EXTRA_WORKLOADS="X1 X2 X3 X4 X5 X6 X7 X8"
+EXTRA_WORKLOADS="X1 X2 X3 X4 X5 X6 X7 X8 X9"
 
 # Apache ZooKeeper 3.6 to 3.8.0 can leave a request in a server of an ensemble
 # until the next request to that server arrives (ZOOKEEPER-4537). A read every
@@ -50,6 +50,8 @@ workload() {
         W_ARGS="--sessions 6 --depth 4 --value 204800 --nodes 50 --mix write=100 $POKE" W_WARM_MAX=30 ;;
     X8) W_DESC="getChildren of 5,000 names, 6 sessions, depth 4"
         W_ARGS="--sessions 6 --depth 4 --value 0 --nodes 5000 --mix children=100" ;;
+    X9) W_DESC="write 16 B to 400 KiB, 6 sessions, depth 4"
+        W_ARGS="--sessions 6 --depth 4 --value-min 16 --value 409600 --nodes 50 --mix write=100 $POKE" W_WARM_MAX=30 ;;
     *) return 1 ;;
   esac
 }

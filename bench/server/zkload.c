@@ -148,7 +148,7 @@ static hist_t kinds[K_COUNT];
 /* ------------------------------------------------------------- options -- */
 
 static struct {
-    int sessions, depth, nodes, value, watchers, watch_nodes, storm, storm_conc;
+    int sessions, depth, nodes, value, value_min, watchers, watch_nodes, storm, storm_conc;
     int open_conc, sync_every, multi_ops, multi, timeout_ms, fanout;
     long preload;
     double seconds, warmup, rate, connect_timeout, stall, poke;
@@ -541,12 +541,19 @@ static inline void value_stamp(u8 *v, u32 node, u64 seq)
     if (opt.value >= 8) { memcpy(v, "ZKL1", 4); put32(v + 4, node); }
     if (opt.value >= 16) put64(v + 8, seq);
 }
+/* a node is created with sequence 0 */
+static int value_size(u64 seq)
+{
+    if (!opt.value_min || !seq) return opt.value;
+    return opt.value_min + (int)((seq * 0x9e3779b97f4a7c15ull >> 32) % (u32)(opt.value - opt.value_min + 1));
+}
 static u8 *put_value(u8 *p, u32 node, u64 seq)
 {
-    u8 *d = put32(p, (u32)opt.value);
-    memcpy(d, value_tpl, (size_t)opt.value);
+    int size = value_size(seq);
+    u8 *d = put32(p, (u32)size);
+    memcpy(d, value_tpl, (size_t)size);
     value_stamp(d, node, seq);
-    return d + opt.value;
+    return d + size;
 }
 static inline const char *node_path(u32 i) { return node_paths + (size_t)i * node_stride; }
 
@@ -652,7 +659,7 @@ static void check_read_version(conn_t *c, u32 node, i32 v)
     else
         c->vers[node] = v;
 }
-static void check_write_stat(conn_t *c, u32 node, const u8 *st, i64 zxid, bool first_of_txn)
+static void check_write_stat(conn_t *c, u32 node, const u8 *st, i64 zxid, bool first_of_txn, int size)
 {
     i32 v = ST_VERSION(st);
     i64 mz = ST_MZXID(st);
@@ -669,8 +676,8 @@ static void check_write_stat(conn_t *c, u32 node, const u8 *st, i64 zxid, bool f
         violation(&viol.zxid, c, "write of mzxid 0x%llx answered with zxid 0x%llx", (unsigned long long)mz,
                   (unsigned long long)zxid);
     c->last_wzxid = mz;
-    if (ST_DATALEN(st) != opt.value)
-        violation(&viol.data, c, "dataLength %d after a write of %d bytes", ST_DATALEN(st), opt.value);
+    if (ST_DATALEN(st) != size)
+        violation(&viol.data, c, "dataLength %d after a write of %d bytes", ST_DATALEN(st), size);
     if (acked_writes) acked_writes[node]++;
 }
 
@@ -683,12 +690,13 @@ static u64 check_data(conn_t *c, u32 node, const u8 *b, u32 len)
         return 0;
     }
     const u8 *d = b + 4, *st = d + (n < 0 ? 0 : n);
-    if (n != opt.value || ST_DATALEN(st) != n)
-        violation(&viol.data, c, "node %u has %d bytes (stat %d), want %d", node, n, ST_DATALEN(st), opt.value);
+    u64 seq = n >= 16 ? get64(d + 8) : 0;
+    if (n != value_size(seq) || ST_DATALEN(st) != n)
+        violation(&viol.data, c, "node %u has %d bytes (stat %d), want %d", node, n, ST_DATALEN(st), value_size(seq));
     else if (n >= 8 && (memcmp(d, "ZKL1", 4) || get32(d + 4) != node))
         violation(&viol.data, c, "node %u holds another node's data", node);
     check_read_version(c, node, ST_VERSION(st));
-    return n >= 16 ? get64(d + 8) : 0;
+    return seq;
 }
 
 static void check_path(conn_t *c, const u8 *b, u32 len, const char *path, u32 plen, const char *what)
@@ -716,7 +724,7 @@ static void check_multi(conn_t *c, u64 seed, const u8 *b, u32 len, i64 zxid, i64
             b += 4;
         } else if (type == OP_SETDATA) {
             if (e - b < STAT_LEN) { violation(&viol.malformed, c, "multi reply too short"); return; }
-            check_write_stat(c, node, b, zxid, i == 0);
+            check_write_stat(c, node, b, zxid, i == 0, opt.value);
             b += STAT_LEN;
         } else {
             violation(&viol.malformed, c, "multi reply has type %d", type);
@@ -932,7 +940,7 @@ static void on_reply(conn_t *c, i64 zxid, i32 err, const u8 *b, u32 len, i64 now
         record(K_CHILDREN, now, p.t0, 1);
         break;
     case K_WRITE:
-        if (get_stat(c, b, len, "setData")) check_write_stat(c, p.node, b, zxid, true);
+        if (get_stat(c, b, len, "setData")) check_write_stat(c, p.node, b, zxid, true, value_size(p.aux));
         record(K_WRITE, now, p.t0, 1);
         if (mode == M_WATCH) { need_ack--; return; }
         break;
@@ -1863,6 +1871,7 @@ static void usage(FILE *o)
 "  --depth D           requests outstanding per session (1)\n"
 "  --seconds S         measured time (5)      --warmup S   unmeasured time before it (2)\n"
 "  --value BYTES       size of a znode's data (100)\n"
+"  --value-min BYTES   each write has a size between this and --value, evenly spread\n"
 "  --nodes K           znodes used, made under a fresh root and removed at the end (1000)\n"
 "  --mix SPEC          weights: read=90,write=10; kinds: read exists children write create\n"
 "                      (create+delete pair) sync multi; a bare kind weighs 100 (read=100)\n"
@@ -1958,7 +1967,7 @@ static void on_signal(int s)
 
 int main(int argc, char **argv)
 {
-    enum { OPT_HOSTS = 256, OPT_SESSIONS, OPT_DEPTH, OPT_SECONDS, OPT_WARMUP, OPT_VALUE, OPT_NODES, OPT_MIX, OPT_SYNC, OPT_MULTIOPS, OPT_EPH,
+    enum { OPT_HOSTS = 256, OPT_SESSIONS, OPT_DEPTH, OPT_SECONDS, OPT_WARMUP, OPT_VALUE, OPT_VALUEMIN, OPT_NODES, OPT_MIX, OPT_SYNC, OPT_MULTIOPS, OPT_EPH,
            OPT_RATE, OPT_WATCHERS, OPT_WNODES, OPT_WPERS, OPT_STORM, OPT_SCONC, OPT_PRELOAD, OPT_MULTI, OPT_FANOUT, OPT_KEEP, OPT_ROOT, OPT_RMROOT,
            OPT_LOCK, OPT_PIDS, OPT_TIMEOUT, OPT_CTIMEOUT, OPT_POKE, OPT_STALL, OPT_NOFINAL, OPT_JSON, OPT_KV, OPT_TLS, OPT_HELP };
     static const struct option lo[] = {
@@ -1971,7 +1980,7 @@ int main(int argc, char **argv)
         { "multi", 1, 0, OPT_MULTI }, { "fanout", 1, 0, OPT_FANOUT }, { "keep", 0, 0, OPT_KEEP }, { "root", 1, 0, OPT_ROOT },
         { "rm-root", 1, 0, OPT_RMROOT }, { "pids", 1, 0, OPT_PIDS }, { "timeout", 1, 0, OPT_TIMEOUT },
         { "poke", 1, 0, OPT_POKE }, { "connect-timeout", 1, 0, OPT_CTIMEOUT }, { "stall", 1, 0, OPT_STALL }, { "no-final-check", 0, 0, OPT_NOFINAL },
-        { "tls", 1, 0, OPT_TLS },
+        { "tls", 1, 0, OPT_TLS }, { "value-min", 1, 0, OPT_VALUEMIN },
         { "lock", 1, 0, OPT_LOCK }, { "json", 0, 0, OPT_JSON }, { "kv", 0, 0, OPT_KV }, { "help", 0, 0, OPT_HELP }, { 0, 0, 0, 0 }
     };
     /* The modes that read an option. An option without an entry is for all of them. */
@@ -1995,6 +2004,7 @@ int main(int argc, char **argv)
         case OPT_DEPTH: opt.depth = (int)num("depth", optarg, 1, 1000000); break;
         case OPT_SECONDS: opt.seconds = num("seconds", optarg, 0.01, 86400); break;
         case OPT_WARMUP: opt.warmup = num("warmup", optarg, 0, 86400); break;
+        case OPT_VALUEMIN: opt.value_min = (int)num("value-min", optarg, 16, 64 << 20); break;
         case OPT_VALUE: opt.value = (int)num("value", optarg, 0, 64 << 20); break;
         case OPT_NODES: opt.nodes = (int)num("nodes", optarg, 1, 16000000); break;
         case OPT_MIX: opt.mix = optarg; break;
@@ -2042,6 +2052,11 @@ int main(int argc, char **argv)
     }
     parse_mix(opt.mix);
     if (given[OPT_MULTIOPS] && !opt.w[K_MULTI]) { fprintf(stderr, "zkload: --multi-ops needs multi in --mix\n"); return 1; }
+    if (opt.value_min > opt.value) { fprintf(stderr, "zkload: --value-min exceeds --value\n"); return 1; }
+    if (opt.value_min && (mode != M_LOAD || !opt.w[K_WRITE] || opt.w[K_MULTI])) {
+        fprintf(stderr, "zkload: --value-min needs write, and no multi, in --mix\n");
+        return 1;
+    }
     if (opt.ephemeral && !opt.w[K_CREATE]) { fprintf(stderr, "zkload: --ephemeral needs create in --mix\n"); return 1; }
     if (opt.root && (opt.root[0] != '/' || strlen(opt.root) < 2 || strlen(opt.root) > 200 ||
                      opt.root[strlen(opt.root) - 1] == '/')) {
