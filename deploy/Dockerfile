@@ -1,6 +1,6 @@
 # From the root of a checkout: docker build -f deploy/Dockerfile -t vivarium .
 # BASE is Debian with Node and npm.
-ARG BASE=node:22-bookworm-slim
+ARG BASE=node:26-bookworm-slim
 FROM $BASE AS build
 WORKDIR /src
 COPY . .

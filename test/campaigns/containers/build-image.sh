@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # build-image.sh STORE: builds deploy/Dockerfile as localhost/vivarium:local in a new image store, without an image
-# registry. The base stands in for node:22-bookworm-slim: Debian 12 from debootstrap, with Node 22 from conda-forge.
+# registry. The base stands in for the Dockerfile's: Debian 12 from debootstrap, with the same line of Node from conda-forge.
 # Run it in a mount namespace of its own, so that no mount outlives it.
 set -eu
 cd "$(dirname "$0")/../../.."
 store=$1
-base=$HOME/.cache/vivarium/image-base
+line=$(sed -n 's/^ARG BASE=node:\([0-9]*\).*/\1/p' deploy/Dockerfile)
+base=$HOME/.cache/vivarium/image-base-$line
 
 if [ ! -d "$base" ]; then
   mkdir -p "$(dirname "$base")"
@@ -14,7 +15,7 @@ if [ ! -d "$base" ]; then
   debootstrap --variant=minbase bookworm "$work/root" > "$work/log" || { tail "$work/log" >&2 && exit 1; }
   rm -f "$work"/root/var/cache/apt/archives/*.deb
   micromamba create --quiet --yes --override-channels --channel conda-forge --always-copy \
-    --prefix "$work/root/opt/node" --relocate-prefix /opt/node nodejs=22
+    --prefix "$work/root/opt/node" --relocate-prefix /opt/node "nodejs=$line"
   ln -s /opt/node/bin/{node,npm,npx} "$work/root/usr/local/bin"
   mv "$work/root" "$base"
 fi

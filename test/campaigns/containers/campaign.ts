@@ -1,7 +1,7 @@
 /**
  * Builds deploy/Dockerfile, and runs the pods of deploy/kubernetes/ensemble.yaml as containers through faults. buildah
  * needs no image registry: the base is made by debootstrap, with Node from conda-forge, and stays in
- * ~/.cache/vivarium/image-base. podman runs the image alone, and then as three pods with the manifest's command,
+ * ~/.cache/vivarium. podman runs the image alone, and then as three pods with the manifest's command,
  * environment, security context, volumes and probes. dnsmasq serves their names. The campaign fails if the pod or its
  * container has a field that it does not know. Then podman runs the services of the manual's compose file and of twelve
  * public files that were written for other images. The manual's ensemble loses two volumes, and starts in each order.
