@@ -29,19 +29,21 @@ export function readDirectly(
   read: (length: number) => void,
 ): void {
   const { onread } = handle;
-  let total = handle.bytesRead;
-  handle.onread = () => {
-    const length = handle.bytesRead - total;
-    total += length;
-    // The end of the stream, or an error.
-    if (length === 0) return void onread.call(handle);
-    if (socket.destroyed) return;
-    if (socket.readableFlowing === true && socket.readableLength === 0) return void read(length);
+  const deliver = (length: number): void => {
+    if (socket.readableFlowing === true && socket.readableLength === 0) return read(length);
     // OpenSSL delivers the records that it has even after a pause, so the stream keeps a copy.
     const hasRoom = socket.push(Buffer.from(buffer.subarray(0, length)));
     if (hasRoom || socket.destroyed) return;
     handle.reading = false;
     handle.readStop();
+  };
+  let total = handle.bytesRead;
+  handle.onread = () => {
+    const length = handle.bytesRead - total;
+    total += length;
+    // Without bytes, the stream has ended or failed.
+    if (length === 0) onread.call(handle);
+    else if (!socket.destroyed) deliver(length);
   };
   try {
     // Last, because it cannot be undone.
