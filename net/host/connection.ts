@@ -119,7 +119,11 @@ export class Link implements BareReader {
   }
 
   #listen(socket: Socket): void {
-    socket.on("error", (error: NodeJS.ErrnoException) => this.#finish(this.#causeOf(error), detailOf(error)));
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      this.#finish(this.#causeOf(error), detailOf(error));
+      // After a bad TLS record, Node leaves the socket open.
+      socket.destroy();
+    });
     socket.on("end", () => this.#peerFinished());
     socket.on("close", () => this.#closed());
   }

@@ -1,7 +1,9 @@
 /** What the host contract does not show: which buffer a TLS connection reads into, and the fallback to its stream. */
 import { randomBytes } from "node:crypto";
+import fs from "node:fs";
 import net from "node:net";
-import { TLSSocket } from "node:tls";
+import { Duplex } from "node:stream";
+import { TLSSocket, connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import { startNetHost } from "../../../net/host/host.ts";
@@ -87,3 +89,30 @@ test("bare TLS: if a handle cannot be set up, that connection and later ones use
   socket.destroy();
   expect(await exchange()).toEqual({ sharesBuffer: false, warnings: onWindows ? [] : ["changed in this Node"] });
 });
+
+test.each([true, false])(
+  "bareSockets=%s: a bad TLS record closes a connection that its peer keeps open",
+  async (bareSockets) => {
+    const causes = [];
+    const host = await startNetHost(
+      {
+        ...idle,
+        onAccepted: () => void raw.write("no TLS record"),
+        onClosed: (_cx, _conn, cause) => void causes.push(cause),
+      },
+      { listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0, tls: TLS.listener }], bareSockets },
+    );
+    onTestFinished(async () => void (await host.kill()));
+    const raw = net
+      .connect({ host: "127.0.0.1", port: host.portOf("client"), allowHalfOpen: true })
+      .on("error", () => {});
+    onTestFinished(() => void raw.destroy());
+    // The client's TLS cannot close `raw` through this.
+    const relay = new Duplex({ read() {}, write: (bytes, _, done) => void raw.write(bytes, done) });
+    raw.on("data", (bytes) => relay.push(bytes));
+    const pem = fs.readFileSync(STORES.keyStore);
+    const ca = fs.readFileSync(STORES.trustStore);
+    connect({ socket: relay, servername: "localhost", ca, cert: pem, key: pem }).on("error", () => {});
+    await eventually(() => expect(causes).toEqual(["reset"]));
+  },
+);
