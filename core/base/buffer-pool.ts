@@ -2,9 +2,10 @@
  * Reuses buffers, because the bytes of each new one count towards V8's next major collection. A host has one pool for
  * its actor. It holds the actor's large txns, and the host's own writes to sockets and files.
  *
- * The rule for release: a buffer has one holder, which releases it when it drops its reference. Any other code may read
- * the buffer only until the end of the event in which it got it from the holder. So a txn's buffer is reused only once
- * the effects of the event that released it are applied. A buffer that is never released is left to the collector.
+ * The rule for release: a buffer is released by its last holder, and is reused only after the effects that refer to it.
+ * For a txn, that holder is a member's committed log, or the apply step of a standalone server. So any code may keep a
+ * txn until it is applied, but may use an applied txn only within one event. A buffer that is never released is left to
+ * the garbage collector.
  */
 import { released } from "../released.ts";
 

@@ -1,7 +1,6 @@
 /**
- * A server keeps one copy of each encoded txn, its payload. The data of the decoded txn may be views of it. The
- * payload is released when the server forgets the txn: a member when the txn leaves its committed log, and a standalone
- * server when it has applied the txn. base/buffer-pool.ts has the rule for all other readers.
+ * A server keeps one copy of each encoded txn, its payload. The data of the decoded txn may be views of it.
+ * base/buffer-pool.ts says how long both are valid.
  */
 import type { Context } from "../actor.ts";
 import type { ByteArena } from "../base/arena.ts";

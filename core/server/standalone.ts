@@ -293,7 +293,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     const { state, role, log, logAndSync } = this.#serving!;
     if (!role.snapshots.abandon(cx) || !log.isAtRest) return undefined;
     const { tree, sessions } = state;
-    // These are copies, because the rewrite reads them in later events.
+    // These are copies, because this server keeps its pipeline during the rewrite, and releases what that applies.
     const unapplied = logAndSync.txns().map(({ zxid, payload }) => ({ zxid, payload: payload!.slice() }));
     const applied = tree.lastProcessedZxid;
     return { history: { tree, sessions: sessions.committed(), applied, isFuzzy: false, unapplied, log } };

@@ -30,7 +30,7 @@ import type { Contacts } from "../quorum/contacts.ts";
 /** The reason with which an established leader leaves its role when too few followers answer. */
 export const QUORUM_LOST = "a quorum no longer supports this leader";
 
-/** A txn that is logged, or being logged, and not yet applied. `payload` is its own copy of header, txn and digest. */
+/** A txn that is logged, or being logged, and not yet applied. `payload` has header, txn and digest, and may be pooled. */
 export interface Proposal {
   /** Its txn, zxid, time and predicted digest are set. If a local client waits for the txn, this is its request. */
   readonly request: Request;

@@ -4,7 +4,7 @@
  *
  * Only the simple cases are handled here: bytes arrive, the kernel takes a write, the server closes. For anything else
  * the handle is wrapped in a `net.Socket`. With `bareSockets=false`, and where handles are not known to work or have
- * failed, every connection is a `net.Socket`.
+ * failed, every connection is a `net.Socket`. The same switch and fallback govern bare-tls.ts.
  */
 import fs from "node:fs";
 import net from "node:net";

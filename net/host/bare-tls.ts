@@ -19,7 +19,7 @@ export interface TlsHandle {
 export const TLS_METHODS: readonly string[] = ["onread", "useUserBuffer", "readStop"];
 
 /**
- * Calls `read` when that many bytes are at the start of `buffer`. Bytes that have to wait still come as `data` events,
+ * Calls `read` when `length` bytes are at the start of `buffer`. Bytes that have to wait still come as `data` events,
  * in order. If this throws, the socket is unchanged.
  */
 export function readDirectly(
