@@ -18,6 +18,7 @@ import type { ServeConfig } from "./config/file.ts";
 import { unusableDirectory } from "./directories.ts";
 import { drawSeed } from "./host/entropy.ts";
 import { refusedForDescriptors } from "./host/file-descriptors.ts";
+import { BareSockets } from "./host/bare-socket.ts";
 import { diskOn } from "./host/disk.ts";
 import { NetHost } from "./host/host.ts";
 import type { HostFile } from "./host/inventory.ts";
@@ -138,7 +139,7 @@ export class Instance {
         ...this.#ports.dialling,
         contacts: "contacts" in actor ? observeContacts(actor.contacts) : undefined,
       },
-      bareSockets: config.bareSockets !== false,
+      bareSockets: config.bareSockets === false ? undefined : BareSockets,
       facts: withHooks(facts, {
         recovered: onRecovered,
         durable: () => boot.retry(),

@@ -55,17 +55,12 @@ function withDescriptor(handle: Handle): Handle {
 
 /** One host's use of handles. The first failure ends it, with a warning, for all later connections. */
 export class BareSockets {
-  #isOn: boolean;
+  /** The handles of Windows have no descriptors. */
+  #isOn = !isWindows();
   readonly #readBuffer: Uint8Array;
   readonly #warn: (message: string, fields: Readonly<Record<string, unknown>>) => void;
 
-  constructor(
-    isOn: boolean,
-    readBuffer: Uint8Array,
-    warn: (message: string, fields: Readonly<Record<string, unknown>>) => void,
-  ) {
-    // Its handles have no descriptors.
-    this.#isOn = isOn && !isWindows();
+  constructor(readBuffer: Uint8Array, warn: (message: string, fields: Readonly<Record<string, unknown>>) => void) {
     this.#readBuffer = readBuffer;
     this.#warn = warn;
   }

@@ -14,6 +14,7 @@ import { NO_FACTS } from "../../core/actor.ts";
 import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
 import { Outbox } from "../../core/outbox.ts";
+import type { BareSockets } from "./bare-socket.ts";
 import type { Disk, OpenDisk } from "./disk.ts";
 import { Effects } from "./effects.ts";
 import { Tcp } from "./tcp.ts";
@@ -25,8 +26,8 @@ export interface NetHostOptions {
   readonly openDisk?: OpenDisk | undefined;
   readonly listeners?: readonly Listener[] | undefined;
   readonly dialling?: Dialling | undefined;
-  /** Uses connections below Node's streams where that is possible; see bare-socket.ts. Servers set it. */
-  readonly bareSockets?: boolean | undefined;
+  /** Uses connections below Node's streams where that is possible. Servers pass the class, so a client's bundle lacks it. */
+  readonly bareSockets?: typeof BareSockets | undefined;
   readonly facts?: Facts | undefined;
   /** False for an actor that never reads `wall`, which is then 0. That saves a clock reading per event. */
   readonly wallClock?: boolean | undefined;

@@ -9,8 +9,7 @@ import type { Duplex } from "node:stream";
 import type { CertificateExpiry } from "../../core/config.ts";
 import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
 import type { BufferPool } from "../../core/base/buffer-pool.ts";
-import { BareSockets } from "./bare-socket.ts";
-import type { BareSocket } from "./bare-socket.ts";
+import type { BareSocket, BareSockets } from "./bare-socket.ts";
 import { bindAddress, hostToListenOn } from "./bind-address.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
@@ -88,7 +87,7 @@ export class Tcp {
   readonly #events: TcpEvents;
   readonly #nextConn: () => ConnId;
   readonly #dialling: Dialling;
-  readonly #bareSockets: BareSockets;
+  readonly #bareSockets: BareSockets | undefined;
   readonly #linkHost: LinkHost;
   readonly #links: Map<ConnId, Link> = new Map();
   /** Links whose sockets are open although the actor is done with them. */
@@ -111,7 +110,7 @@ export class Tcp {
     nextConn: () => ConnId,
     pool: BufferPool,
     dialling: Dialling = {},
-    bareSockets = false,
+    Bare?: typeof BareSockets,
   ) {
     const gone = (link: Link): void => {
       this.#links.delete(link.conn);
@@ -120,7 +119,7 @@ export class Tcp {
     };
     this.#linkHost = { events, pool, readBuffer: new Uint8Array(READ_BUFFER), turn: 0, gone };
     const warn = events.log.bind(events, "warn");
-    this.#bareSockets = new BareSockets(bareSockets, this.#linkHost.readBuffer, warn);
+    this.#bareSockets = Bare && new Bare(this.#linkHost.readBuffer, warn);
     this.#dialling = dialling;
     this.#events = events;
     this.#descriptors = new DescriptorReserve(warn);
@@ -167,7 +166,7 @@ export class Tcp {
         server.off("error", reject);
         this.#bound.set(listener.host, host);
         if (startTls === undefined)
-          this.#bareSockets.accept(server, options.keepAlive, (socket) => this.#acceptBare(socket, listener));
+          this.#bareSockets?.accept(server, options.keepAlive, (socket) => this.#acceptBare(socket, listener));
         server.on("error", (error) => this.#events.log("warn", "accepting failed", { error: error.message }));
         resolve((server.address() as net.AddressInfo).port);
       });
@@ -197,7 +196,7 @@ export class Tcp {
     socket.once("close", () => clearTimeout(timer));
     const connected = (): void => {
       clearTimeout(timer);
-      link.opened(tls === undefined ? this.#bareSockets.descriptorOf(socket) : undefined);
+      link.opened(tls === undefined ? this.#bareSockets?.descriptorOf(socket) : undefined);
     };
     if (tls === undefined) return void socket.once("connect", connected);
     const refused = (error: Error): void =>
@@ -334,7 +333,7 @@ export class Tcp {
     socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
       link.received(new Uint8Array(buffer, byteOffset, length));
     });
-    if ("encrypted" in socket) this.#bareSockets.readTls(socket, link);
+    if ("encrypted" in socket) this.#bareSockets?.readTls(socket, link);
   }
 
   get listeners(): Listener[] {

@@ -3,7 +3,7 @@ import net from "node:net";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { Actor, CloseCause, ConnId, Facts } from "../../../core/actor.ts";
-import { BareSocket } from "../../../net/host/bare-socket.ts";
+import { BareSocket, BareSockets } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
@@ -25,7 +25,7 @@ afterEach(() => {
 
 async function start(actor: Partial<Actor>): Promise<NetHost> {
   const listeners = [{ port: "client" as const, host: "127.0.0.1", tcpPort: 0, keepAlive: true }];
-  const host = await startNetHost({ ...idle, ...actor }, { listeners, bareSockets: true, facts });
+  const host = await startNetHost({ ...idle, ...actor }, { listeners, bareSockets: BareSockets, facts });
   onTestFinished(async () => void (await host.kill()));
   return host;
 }

@@ -6,6 +6,7 @@ import { Duplex } from "node:stream";
 import { TLSSocket, connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
+import { BareSockets } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import { quorumTls } from "../../../net/tls/quorum.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
@@ -34,7 +35,7 @@ async function exchange({ bareSockets = true, onChunk = () => {} } = {}) {
       listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0, tls: TLS.listener }],
       dialling: { tls: TLS.dialler },
       facts: { ...NO_FACTS, log: (level, _, fields) => void (level === "warn" && warnings.push(fields.error)) },
-      bareSockets,
+      bareSockets: bareSockets ? BareSockets : undefined,
     },
   );
   onTestFinished(async () => void (await host.kill()));
@@ -100,7 +101,10 @@ test.each([true, false])(
         onAccepted: () => void raw.write("no TLS record"),
         onClosed: (_cx, _conn, cause) => void causes.push(cause),
       },
-      { listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0, tls: TLS.listener }], bareSockets },
+      {
+        listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0, tls: TLS.listener }],
+        bareSockets: bareSockets ? BareSockets : undefined,
+      },
     );
     onTestFinished(async () => void (await host.kill()));
     const raw = net

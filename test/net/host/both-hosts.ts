@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import type { Actor, Address, Context, FileName } from "../../../core/actor.ts";
 import { diskOn } from "../../../net/host/disk.ts";
+import { BareSockets } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { QuorumTls } from "../../../net/tls/quorum.ts";
@@ -114,7 +115,7 @@ export class NetWorld implements World {
       openDisk: diskOn({ data: directory, log: directory }),
       listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0, tls: this.#tls?.listener }],
       dialling: { tls: this.#tls?.dialler },
-      bareSockets: this.#bareSockets,
+      bareSockets: this.#bareSockets ? BareSockets : undefined,
     });
     this.#hosts.push(host);
     let exit: number | undefined;

@@ -3,6 +3,7 @@ import net from "node:net";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { diskOn } from "../../../net/host/disk.ts";
+import { BareSockets } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { Actor, Address, ConnId, FileName } from "../../../core/actor.ts";
@@ -20,7 +21,7 @@ function makeVolumes(): { data: string; log: string } {
 async function start(actor: Actor, volumes = makeVolumes()): Promise<NetHost> {
   const host = await startNetHost(actor, {
     openDisk: diskOn(volumes),
-    bareSockets: true,
+    bareSockets: BareSockets,
     listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0 }],
   });
   onTestFinished(() => host.kill());
