@@ -76,6 +76,9 @@ export class AuthenticatedPeer implements Actor {
   get database(): PeerActor["database"] {
     return this.#peer.database;
   }
+  get monitor(): PeerActor["monitor"] {
+    return this.#peer.monitor;
+  }
 
   onAccepted(cx: Context, conn: ConnId, port: Port, from: Address, subject?: string): void {
     if (port !== "election" && port !== "quorum")

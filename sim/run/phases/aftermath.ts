@@ -4,8 +4,10 @@
  * `misbehave` steps at healthy servers, and everything that follows must succeed.
  */
 import type { Millis } from "../../../core/actor.ts";
+import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import type { Threshold } from "../../../core/limits.ts";
+import type { Monitor } from "../../../core/server/monitoring/monitor.ts";
 import type { Finding, ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
@@ -36,6 +38,9 @@ const PATIENCE: Millis = 1000;
 const SETTLING: Millis = 6;
 const REPEATS_PER_CLIENT = 3;
 const VISITS_MAX = 4;
+/** The sizes of the requests of a visit. */
+const READ_BYTES = 21;
+const WRITE_BYTES_MIN = 28;
 const WRITE_BYTES_MAX = 2000;
 /** At these a server closes the connection of a correct client too. */
 const SLOW_READER: readonly Threshold[] = ["backlogMaxBytes", "replyQueueMaxBytes"];
@@ -77,7 +82,11 @@ function visitServer(run: HealthyRun, client: number, server: string): void {
   // A reconfiguration may have moved the port.
   if (network.portAt(address) === undefined) return;
   run.runUntil(SETTLING, () => false);
-  const { maxClientCnxns, maxCnxns, juteMaxBuffer, largeRequestMaxBytes } = { ...DEFAULT_SERVER_CONFIG, ...config };
+  const settings = { ...DEFAULT_SERVER_CONFIG, ...config };
+  // The large requests of a closed connection count towards their limit until they are applied.
+  const hasRoom = (): boolean => settings.largeRequestThreshold < 0 || requestsInProcess(run, server) === 0;
+  if (!hasRoom()) run.runUntil(PATIENCE, hasRoom);
+  const { maxClientCnxns, maxCnxns } = settings;
   const accepted = [...network.standing()].filter(({ host, port }) => host.name === server && port === "client");
   // A half-open connection no longer tells whose it is.
   const own = accepted.filter(({ peer }) => peer === undefined || peer.host.name === `client${client + 1}`);
@@ -85,15 +94,28 @@ function visitServer(run: HealthyRun, client: number, server: string): void {
     maxClientCnxns > 0 ? maxClientCnxns - own.length : Infinity,
     maxCnxns > 0 ? maxCnxns - accepted.length : Infinity,
   );
-  const size = Math.min(juteMaxBuffer, largeRequestMaxBytes);
-  const rows = Array.from({ length: room > VISITS_MAX ? 1 : room }, (_, k) =>
-    visit(k === 0 && size <= WRITE_BYTES_MAX ? size : 28),
-  );
+  const rows = visitsWithin(settings, room > VISITS_MAX ? 1 : room);
   const throttled = run.crossings.timesOf("connectionThrottle");
   const failed = runBeside(run, client, server, rows, 0).filter((outcome) => outcome !== "done").length;
   if (failed <= run.crossings.timesOf("connectionThrottle") - throttled) return;
   const served = `${failed} of its ${rows.length} new connections`;
   run.report("L9", finding`${mention(client, server, rows[0]!)}, within all limits, but ${served} are not served`);
+}
+
+function requestsInProcess({ ensemble }: HealthyRun, server: string): number {
+  const actor = ensemble.host(server).actor as { readonly monitor?: Monitor } | undefined;
+  return actor?.monitor?.status().stats.inProcess ?? 0;
+}
+
+/** Up to `wanted` visits, whose requests may all be in process at once. The first write is as large as that allows. */
+function visitsWithin(config: ServerConfig, wanted: number): Misbehaviour[] {
+  const { juteMaxBuffer, largeRequestThreshold, largeRequestMaxBytes } = config;
+  const counted = (size: number): number => (largeRequestThreshold >= 0 && size > largeRequestThreshold ? size : 0);
+  const perVisit = counted(WRITE_BYTES_MIN) + counted(READ_BYTES);
+  const length = Math.min(wanted, Math.floor(largeRequestMaxBytes / perVisit));
+  const otherRequests = length * perVisit - counted(WRITE_BYTES_MIN);
+  const size = Math.min(juteMaxBuffer, largeRequestMaxBytes - otherRequests);
+  return Array.from({ length }, (_, k) => visit(k === 0 && size <= WRITE_BYTES_MAX ? size : WRITE_BYTES_MIN));
 }
 
 /** Opens the rows' connections at once and waits for their end. No other connection may end meanwhile. */

@@ -383,6 +383,12 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "suppressed-watch-fires-after-a-login": {
     bug: patch("K2", "sim/checkers/library/listeners.js", "|| «wasSuppressed(change)»", "false"),
   },
+  "large-write-of-a-closed-connection-is-in-process": {
+    bug: patch("L9", "sim/run/phases/aftermath.js", "!hasRoom()", "false"),
+  },
+  "read-of-a-probe-counts-as-large": {
+    bug: patch("L9", "sim/run/phases/aftermath.js", "counted(READ_BYTES)", "0"),
+  },
 };
 
 export const textOf = (name: string): string => readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
