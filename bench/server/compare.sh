@@ -17,7 +17,8 @@ usage: compare.sh -A CMD [-B CMD]... [options]
   -k K         repetitions per side (3)
   -s S         measured seconds per run (5)
   -u S         warm-up seconds at the head of every run (1)
-  -W S         first warm each side up until it is steady, for at most S seconds (120)
+  -W S         first warm each side up until it is steady, for at most S seconds (120);
+               a list such as 40,8 has the limit of each side
   -f           restart the servers, with empty data, before every single run
                (W8 always does); without it both sides stay up and take turns
   -p PORT      base port of the first side (22810); each next side adds 100
@@ -50,7 +51,9 @@ letters=({A..Z})
 require_seconds() { [[ $2 =~ ^(0|[1-9][0-9]*)(\.[0-9]+)?$ ]] || die "$1 must be a number of seconds, not \"$2\""; }
 require_seconds -s "$secs"
 require_seconds -u "$warm"
-require_seconds -W "$pre"
+IFS=, read -ra warm_limits <<< "$pre,"
+for limit in "${warm_limits[@]}"; do require_seconds -W "$limit"; done
+[[ $pre != *,* ]] || [ ${#warm_limits[@]} = ${#commands[@]} ] || die "-W needs one number, or one for each side"
 [[ $secs == *[1-9]* ]] || die "-s must be more than 0 seconds, not \"$secs\""
 case $extra in *--seconds* | *--warmup*) die "-x cannot set --seconds or --warmup; -s and -u do" ;; esac
 case $list in all) list="$STANDARD_WORKLOADS $EXTRA_WORKLOADS" ;; standard) list=$STANDARD_WORKLOADS ;; esac
@@ -62,10 +65,11 @@ zkload=$here/zkload${tls:+-tls}
 make -s -C "$here" "${zkload##*/}" >&2 || die "cannot build zkload${tls:+; -t needs the headers of OpenSSL (libssl-dev)}"
 sides=${letters[*]:0:${#commands[@]}}
 last=${sides: -1} others=${sides%?}
-declare -A command_of=() name_of=() port_of=()
+declare -A command_of=() name_of=() port_of=() warm_limit_of=()
 for i in "${!commands[@]}"; do
   s=${letters[i]}
   command_of[$s]=${commands[i]} name_of[$s]=${names[i]:-$s} port_of[$s]=$((port + 100 * i))
+  warm_limit_of[$s]=${warm_limits[i]:-$pre}
 done
 
 made=no
@@ -141,7 +145,7 @@ load() {   # workload side rep seconds warm; rep 0 is not recorded
   while IFS='=' read -r key val; do put "$w" "$s" "$rep" "$key" "$val"; done < "$scratch/kv"
 }
 warm_up() {   # workload side
-  local w=$1 s=$2 spent=0 window why="there was none" pre=$pre
+  local w=$1 s=$2 spent=0 window why="there was none" pre=${warm_limit_of[$2]}
   holds "$pre <= ${W_WARM_MAX:-$pre}" || pre=$W_WARM_MAX
   : > "$scratch/windows"
   while [ -n "$why" ] && holds "$pre - $spent >= 0.01"; do
