@@ -152,7 +152,7 @@ testWith("POSIX signals").each([
         for (const { zxid, data } of loggedWrites(file)) logged.push([zxid, crc32(data)]);
       expect(logged.filter(([zxid, sum]) => acknowledged.get(zxid) !== sum)).toEqual([]);
       // After a SNAP, the logs lack the txns that the snapshot has.
-      expect(logged.length).toBeGreaterThanOrEqual(site === faulty ? 0 : acknowledged.size);
+      if (site !== faulty) expect(logged).toHaveLength(acknowledged.size);
       const snapshots = filesOf(site, "snapshot.").filter((file) => /\.[0-9a-f]+$/.test(file));
       const stored = snapshots.flatMap((file) =>
         [...snapshotValues(file)].map(({ path, data }) => isIntact(path, data)),
