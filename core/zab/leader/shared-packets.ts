@@ -40,7 +40,9 @@ export class SharedPackets {
   }
 
   clear(): void {
-    if (this.#largeBytes > 0) this.#large.length = this.#largeBytes = 0;
-    if (this.writer.clear().bytes.length > SCRATCH_BYTES_MAX) this.writer.bytes = new Uint8Array(1024);
+    if (this.#largeBytes > 0) this.#large.length = 0;
+    this.#largeBytes = 0;
+    this.writer.clear();
+    if (this.writer.bytes.length > SCRATCH_BYTES_MAX) this.writer.bytes = new Uint8Array(1024);
   }
 }
