@@ -24,12 +24,12 @@ import { INVARIANTS } from "../../sim/base/invariants.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../sim/scenario/settings.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { MODES } from "../../torture/modes.ts";
+import { VARIABLES } from "./variables.ts";
 
 /** Names by where they are found, such as `vivarium/sim` or `vivarium replay`. */
 export type Surface = Record<string, string[]>;
 
 const run = promisify(execFile);
-const VARIABLE = /\b(?:VIVARIUM|ZOOKEEPER|ZOO)_[A-Z_]+/g;
 
 export async function surfaceOf(root: string): Promise<Surface> {
   const manifest = JSON.parse(readFileSync(path.join(root, "package.json"), "utf8"));
@@ -56,14 +56,19 @@ function declaredNames(module: string): string[] {
   ];
 }
 
-/** The environment variables that both the manual and the built code name. */
-function variables(root: string): string[] {
-  const namesIn = (folder: string, extension: string): string[] =>
-    readdirSync(path.join(root, folder), { recursive: true, encoding: "utf8" })
+/** The names in capitals that the files of a folder contain. */
+export function capitalNames(folder: string, extension: string): Set<string> {
+  return new Set(
+    readdirSync(folder, { recursive: true, encoding: "utf8" })
       .filter((file) => file.endsWith(extension) && !/^(internals|test|api)\b/.test(file))
-      .flatMap((file) => readFileSync(path.join(root, folder, file), "utf8").match(VARIABLE) ?? []);
-  const built = new Set(namesIn("dist", ".js"));
-  return [...new Set(namesIn("docs", ".md"))].filter((name) => built.has(name));
+      .flatMap((file) => readFileSync(path.join(folder, file), "utf8").match(/\b[A-Z][A-Z\d_]+/g) ?? []),
+  );
+}
+
+/** The listed environment variables that the built code names. */
+function variables(root: string): string[] {
+  const built = capitalNames(path.join(root, "dist"), ".js");
+  return VARIABLES.filter((name) => built.has(name));
 }
 
 async function commands(program: string, words: string[]): Promise<Surface> {
