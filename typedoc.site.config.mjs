@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import api from "./typedoc.config.mjs";
 
 const INDEX = resolve("docs/README.md");
-const KEY_PAGE = resolve("docs/configuration.md");
+const KEY_PAGE = resolve("docs/reference/configuration.md");
 const FIRST_GROUP = "Start here";
 
 /** The navigation follows the manual's index: a page belongs to the first section that links to it. */
@@ -15,7 +15,9 @@ for (const section of `${FIRST_GROUP}\n${readFileSync(INDEX, "utf8")}`.split(/^#
     if (!groups.has(page)) groups.set(page, section.split("\n")[0]);
   }
 }
-const unlisted = readdirSync("docs").filter((name) => name.endsWith(".md") && !groups.has(resolve("docs", name)));
+const unlisted = readdirSync("docs", { recursive: true }).filter(
+  (name) => /^(?!internals).*\.md$/.test(name) && !groups.has(resolve("docs", name)),
+);
 if (unlisted.length > 0) throw new Error(`docs/README.md has no link to ${unlisted.join(", ")}`);
 
 /** Gives each page its group and its title, so that the Markdown needs no front matter. */

@@ -11,7 +11,7 @@
  * findOrder({ operations }, register).kind; // "violation"
  * ```
  *
- * A {@link History} is checked against a {@link Model} and gives a {@link Verdict}. See docs/linearizability.md.
+ * A {@link History} is checked against a {@link Model} and gives a {@link Verdict}. See docs/simulator/histories.md.
  */
 export { findOrder } from "./find-order.ts";
 export type { SearchLimits } from "./find-order.ts";

@@ -33,7 +33,11 @@ export function register(command: Command): void {
     )
     .option("-d, --data-dir <directory>", "parent of the servers' directories; kept on exit", "data/ensemble")
     .option("--restart", "restart a server that exits")
-    .option("--control [port]", "run behind the fault proxy, with the HTTP API of docs/chaos.md", whole(0, 65_535))
+    .option(
+      "--control [port]",
+      "run behind the fault proxy, with the HTTP API of docs/testing/chaos.md",
+      whole(0, 65_535),
+    )
     .option("--set <key=value>", "a line for every server's zoo.cfg; can be repeated", configLines("tickTime=500"), [])
     .addOption(new Option("--log-level <level>", "minimum log level in server.log").choices(LOG_LEVELS).default("info"))
     .addHelpText(

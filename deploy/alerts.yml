@@ -90,7 +90,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "fsync takes {{ $value }} ms on {{ $labels.instance }}"
-          runbook: docs/monitoring.md#finding-what-is-slow
+          runbook: docs/operate/monitoring.md#finding-what-is-slow
       - alert: ZooKeeperDigestMismatch
         expr: digest_mismatches_count{job="zookeeper"} > 0
         labels: { severity: critical }
@@ -102,14 +102,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A sequence counter is running out; the log of {{ $labels.instance }} names its node"
-          runbook: docs/monitoring.md#sequence-counters
+          runbook: docs/operate/monitoring.md#sequence-counters
       - alert: ZooKeeperServerDown
         expr: up{job="zookeeper"} == 0
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer; if it has exited, its last message says why"
-          runbook: docs/server.md#logs-signals-and-exit-codes
+          runbook: docs/start/first-ensemble.md#logs-signals-and-exit-codes
       - alert: ZooKeeperDiskLow
         # A trend needs an hour of values, or the first log of a new server would look like one.
         expr: >-
@@ -137,30 +137,30 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is running out of memory, and may have no room for a backup"
-          runbook: docs/monitoring.md#memory
+          runbook: docs/operate/monitoring.md#memory
       - alert: ZooKeeperHeapLow
         expr: heap_used_bytes{job="zookeeper"} > 0.6 * heap_limit_bytes
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The JavaScript heap of {{ $labels.instance }} is running out"
-          runbook: docs/monitoring.md#memory
+          runbook: docs/operate/monitoring.md#memory
       - alert: ZooKeeperDescriptorsLow
         expr: open_file_descriptor_count{job="zookeeper"} > 0.6 * (max_file_descriptor_count > 0)
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is running out of file descriptors"
-          runbook: docs/monitoring.md#file-descriptors
+          runbook: docs/operate/monitoring.md#file-descriptors
       - alert: ZooKeeperCertificateExpires
         expr: certificates_expiring{job="zookeeper"} > 0
         labels: { severity: warning }
         annotations:
           summary: "A certificate expires soon, or has expired; the log of {{ $labels.instance }} names it"
-          runbook: docs/security.md#certificates-that-expire
+          runbook: docs/operate/security.md#certificates-that-expire
       - alert: ZooKeeperEpochHigh
         expr: epochs_left{job="zookeeper"} < 2 ^ 20
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has used half of the epochs"
-          runbook: docs/monitoring.md#epochs
+          runbook: docs/operate/monitoring.md#epochs

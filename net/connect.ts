@@ -1,5 +1,5 @@
 /**
- * `vivarium/connect`: the client on Node, without the server. See docs/client.md.
+ * `vivarium/connect`: the client on Node, without the server. See docs/client/client.md.
  *
  * ```js
  * const zk = await connect("127.0.0.1:2181");

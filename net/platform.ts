@@ -1,4 +1,4 @@
-/** What differs between operating systems. docs/package.md lists the effects. */
+/** What differs between operating systems. docs/start/install.md lists the effects. */
 
 export function isWindows(): boolean {
   return process.platform === "win32";

@@ -1,5 +1,5 @@
 /**
- * `vivarium/recipes`: locks, elections, queues and caches, compatible with Curator. See docs/recipes.md.
+ * `vivarium/recipes`: locks, elections, queues and caches, compatible with Curator. See docs/client/recipes.md.
  *
  * ```js
  * const mutex = new Mutex(await connect("127.0.0.1:2181"), "/locks/reports");

@@ -22,7 +22,7 @@ export interface MutexOptions extends NodeOptions {
  * for the first to be released. It also waits for kazoo's locks on its path: see the option `kazoo`.
  *
  * Two holders never have `held` true at once, and tokens increase from holder to holder. This assumes that clocks run
- * at nearly the same rate (see docs/recipes.md) and that no other client deletes the lock's nodes.
+ * at nearly the same rate (see docs/client/recipes.md) and that no other client deletes the lock's nodes.
  *
  * A lost reply or an abort leaves no orphan. A holder learns of the loss before the session expires. Releasing and
  * waiting survive reconnects, a deleted parent and sequence overflow. A release wakes one contender.

@@ -30,11 +30,12 @@ function keysNamed(parent, name) {
 }
 
 function addDescriptions(root) {
-  const page = readFileSync(new URL("../docs/scenario-keys.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../docs/reference/scenario-file.md", import.meta.url), "utf8");
   for (const section of page.split(/^## /m).slice(1)) {
     const [path, ...lines] = section.split(/\r?\n/);
     const keys = path.split(".").reduce((parents, name) => parents.flatMap((each) => keysNamed(each, name)), [root]);
-    if (keys.length === 0) throw new Error(`docs/scenario-keys.md describes ${path}, which is no key of a scenario`);
+    if (keys.length === 0)
+      throw new Error(`docs/reference/scenario-file.md describes ${path}, which is no key of a scenario`);
     for (const key of keys) key.description = lines.join("\n").trim();
   }
 }

@@ -9,7 +9,7 @@
  * runNamedScenario(entry, { mutants: new Set(["diff-when-absent"]) }).violation?.invariant; // "I6"
  * ```
  *
- * A {@link NamedScenario} is a scenario with its expected results. See docs/scenarios.md.
+ * A {@link NamedScenario} is a scenario with its expected results. See docs/simulator/scenarios.md.
  */
 import { DEAD_SESSIONS } from "./dead-sessions.ts";
 import { DISKS } from "./disks.ts";

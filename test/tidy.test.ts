@@ -284,7 +284,7 @@ test("links in the docs resolve, and those of packed pages stay inside the packa
 });
 
 test("each page of the internals that the manual names exists", () => {
-  const pages = FILES.filter((file) => /^docs\/[^/]+\.md$/.test(file));
+  const pages = FILES.filter((file) => /^docs\/(?!internals).+\.md$/.test(file));
   const named = pages.flatMap((file) => read(file).match(/docs\/internals[^`\s]*/g) ?? []);
   expect(named.filter((name) => !FILES.includes(name))).toEqual([]);
 });

@@ -1,7 +1,7 @@
 /**
  * `vivarium/testing`: runs your code against a simulated ensemble, under seeded faults. `simulate` runs the test,
  * `World` starts processes and injects faults, and properties such as `exclusive` say what must hold. See
- * docs/testing.md.
+ * docs/testing/writing-tests.md.
  *
  * ```js
  * await simulate({ runs: 100 }, (world) => {

@@ -1,5 +1,5 @@
 /**
- * `vivarium/torture`: known failure modes of ZooKeeper client code, as tests for any client. See docs/torture.md.
+ * `vivarium/torture`: known failure modes of ZooKeeper client code, as tests for any client. See docs/testing/torture.md.
  *
  * ```js
  * for (const mode of MODES) {

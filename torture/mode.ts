@@ -7,7 +7,7 @@ export type ModeTest = (world: World) => unknown;
 
 /** A known failure of ZooKeeper client code, as a test for any client. */
 export interface Mode {
-  /** Its number in docs/torture.md, from 1. */
+  /** Its number in docs/testing/torture.md, from 1. */
   readonly number: number;
   /** What happens, in one line. */
   readonly title: string;

@@ -12,7 +12,7 @@ import { zookeeperWith } from "./zookeeper-initial.ts";
 import { zookeeper } from "./zookeeper.ts";
 
 /**
- * A built-in model that begins with `initial`. docs/linearizability.md has its form for each model.
+ * A built-in model that begins with `initial`. docs/simulator/histories.md has its form for each model.
  *
  * @throws {TypeError} if `initial` has another form, or the model is not built in.
  */

@@ -23,7 +23,7 @@ const SEED = '"Seed an ensemble, or put a backup in place" in docs/procedures.md
 const NOT_ON_APACHE =
   "this is Apache ZooKeeper, which restores only its memory, so a restart would bring the present data back. " +
   'For a restore that lasts, stop the clients and every member, run "vivarium backup seed" with this backup on ' +
-  'every member, and then start them. See "Restore on Apache\'s servers" in docs/backup.md';
+  'every member, and then start them. See "Restore on Apache\'s servers" in docs/operate/backup.md';
 
 export interface RestoreOptions {
   readonly yes?: true;

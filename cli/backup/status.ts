@@ -48,7 +48,7 @@ export async function describe(subject: string, backup: Backup): Promise<void> {
     await say(`Warning: it lacks the ACL of ${path}, so after a seed or a restore that node admits no client.`);
   if (closed.length > 0)
     await say(
-      "Only the super user can then set such an ACL (see docs/security.md). To get the real ACLs, seed from a directory that has the logs too.",
+      "Only the super user can then set such an ACL (see docs/operate/security.md). To get the real ACLs, seed from a directory that has the logs too.",
     );
 }
 

@@ -92,7 +92,7 @@ export function register(command: Command): void {
       "after",
       `
 Each copy finds its connect string in ZOOKEEPER_HOSTS, and in place of
-${HOSTS_PLACEHOLDER} in its arguments. See docs/chaos.md.
+${HOSTS_PLACEHOLDER} in its arguments. See docs/testing/chaos.md.
 
 There can be up to 7 servers and 32 clients. Each copy of your command is a
 client: client1, client2, and so on. Each --with command is one more client, and

@@ -68,7 +68,7 @@ export interface Reason {
 }
 
 export const LOG_IN =
-  "The import needs a login with ADMIN and the other permissions on these nodes, or the super user: see docs/security.md#acls-and-the-super-user. Log in with addauth, and repeat the import";
+  "The import needs a login with ADMIN and the other permissions on these nodes, or the super user: see docs/operate/security.md#acls-and-the-super-user. Log in with addauth, and repeat the import";
 export const UNREADABLE: Reason = {
   code: "UNREADABLE",
   message: `NOAUTH: this client may not read enough to compare them. ${LOG_IN}`,

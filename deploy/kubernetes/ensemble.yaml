@@ -135,5 +135,5 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           # With the limits above and snapshots of 512 MiB, the history takes 3.25 GiB, kept files 1 GiB and a repair 0.8 GiB
-          # ("Purging" in docs/server.md). The rest holds one history that is set aside, and 1.7 GiB between two purges.
+          # ("Purging" in docs/start/first-ensemble.md). The rest holds one history that is set aside, and 1.7 GiB between two purges.
           requests: { storage: 10Gi }

@@ -210,7 +210,7 @@ const CONFLUENT: Table = {
   ),
 };
 
-const NO_LOGINS = 'this image creates no logins or ACLs from variables; see "Logins" in docs/deployment.md';
+const NO_LOGINS = 'this image creates no logins or ACLs from variables; see "Logins" in docs/operate/containers.md';
 const PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 
 /** This image also has ZOO_CFG_a_b for the key `a.b`, and reads each variable X from the file that X_FILE names. */

@@ -1,6 +1,6 @@
 /**
  * The HTTP routes through which a test injects a fault now (/strike) or at a trigger (/arm), and reports critical
- * sections (/enter, /leave). See docs/chaos.md.
+ * sections (/enter, /leave). See docs/testing/chaos.md.
  */
 import * as v from "valibot";
 import type { Injector } from "../control/injector.ts";

@@ -7,7 +7,7 @@ import type { Settings } from "./settings.ts";
 
 /**
  * - `varied`: most settings have their defaults, so that a failure has few possible causes;
- * - `production`: the settings of docs/production.md;
+ * - `production`: the settings of docs/operate/production.md;
  * - `storage`: like `varied`, but many settings of recovery and storage differ from their defaults at once.
  */
 export type Profile = "varied" | "production" | "storage";

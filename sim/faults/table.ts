@@ -36,7 +36,7 @@ import { chosenFrom, exactly } from "../base/schema.ts";
 import type { When } from "./when.ts";
 import { hostsOfWhen, formatWhen, whenSchema } from "./when.ts";
 
-/** A fault as data, told apart by `kind`. docs/faults.md lists the kinds and their fields. */
+/** A fault as data, told apart by `kind`. docs/reference/faults.md lists the kinds and their fields. */
 export type Fault =
   | Block
   | Crash
@@ -77,7 +77,7 @@ export interface ScheduledFault {
   readonly fault: Fault;
 }
 
-/** In the order of docs/faults.md. Random schedules depend on the order, so append new kinds. */
+/** In the order of docs/reference/faults.md. Random schedules depend on the order, so append new kinds. */
 // prettier-ignore
 const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K }>> } = {
   crash, stop, pause, slowProcess, moveAddress, twin,
@@ -97,7 +97,7 @@ export interface ListedFaultKind extends FaultKind<FaultRecord> {
   costs?(fault: FaultRecord, schedule: readonly ScheduledFault[]): readonly Waivable[];
 }
 
-/** Every kind of fault, with its schema and an example, in the order of docs/faults.md. */
+/** Every kind of fault, with its schema and an example, in the order of docs/reference/faults.md. */
 export const FAULT_KINDS: readonly ListedFaultKind[] = Object.values(KINDS).map((kind) => {
   const row = kind as FaultKind<FaultRecord>;
   return { ...row, hostsOf: targetsOf, strike: row.inject, tell: row.format, ...(row.waives && { costs: row.waives }) };

@@ -14,7 +14,7 @@ import type { Account } from "./account.ts";
 
 /** A violated invariant. */
 export interface Violation {
-  /** Its id in docs/invariants.md, such as `I6`. A failure of another kind has a name instead, such as `determinism`. */
+  /** Its id in docs/reference/invariants.md, such as `I6`. A failure of another kind has a name instead, such as `determinism`. */
   readonly invariant: InvariantId | (string & {});
   /** What was observed, for people. Its wording may change. */
   readonly what: string;

@@ -77,7 +77,7 @@ export const PHASE_NAMES: readonly PhaseName[] = [
 ];
 export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number] | "aftermath" | "answers";
 
-/** A run as data: servers, clients' steps and faults. Build one with {@link scenario}. See docs/scenarios.md. */
+/** A run as data: servers, clients' steps and faults. Build one with {@link scenario}. See docs/simulator/scenarios.md. */
 export interface Scenario {
   /** Its name in reports. */
   readonly name: string;

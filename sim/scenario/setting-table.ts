@@ -35,7 +35,7 @@ export interface DrawnRow<Value> extends Bounds {
   readonly draw: (d: Draw) => Value | undefined;
   /** It changes what is stored, or how a server recovers. Runs with storage faults vary these settings more often. */
   readonly isOfStorage?: true;
-  /** The value in docs/production.md, or the default, with times and sizes scaled down. */
+  /** The value in docs/operate/production.md, or the default, with times and sizes scaled down. */
   readonly production?: (d: Draw) => Value | undefined;
 }
 

@@ -5,7 +5,7 @@
 type Invariant = "A3" | "C3" | "D2" | "D3" | "D4" | "D5" | "D8" | "E2" | "I1" | "I2" | "I6" | "I9" | "Q1" | "Q2" | "R1" | "S1" | "W10" | "W5" | "Z1";
 
 export interface Guard<Args, State> {
-  /** The id under which a violation is reported (docs/invariants.md). */
+  /** The id under which a violation is reported (docs/reference/invariants.md). */
   readonly invariant: Invariant;
   readonly rule: string;
   /** A guarantee breaks without it, which test/sim/spec shows. */

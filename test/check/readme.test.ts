@@ -1,4 +1,4 @@
-/** Checks the example, the histories and the table of models in docs/linearizability.md. */
+/** Checks the example, the histories and the table of models in docs/simulator/histories.md. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -6,10 +6,10 @@ import { findOrder, MODELS, readHistory } from "../../check/index.ts";
 import { blocksOf } from "../docs/blocks.ts";
 import { ROOT } from "../support/project.ts";
 
-const PAGE = readFileSync(new URL("../../docs/linearizability.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../docs/simulator/histories.md", import.meta.url), "utf8");
 const BLOCKS = blocksOf(PAGE);
 
-test("the example in docs/linearizability.md prints the documented output", () => {
+test("the example in docs/simulator/histories.md prints the documented output", () => {
   const [script, printed] = BLOCKS;
   // In the package's own directory `import "vivarium/check"` means the package.
   const out = execFileSync(process.execPath, ["--input-type=module", "--eval", script!.text], {
@@ -19,14 +19,14 @@ test("the example in docs/linearizability.md prints the documented output", () =
   expect(out.trimEnd()).toBe(printed!.text);
 });
 
-test("the histories in docs/linearizability.md can be parsed and checked", () => {
+test("the histories in docs/simulator/histories.md can be parsed and checked", () => {
   const shown = BLOCKS.filter(({ language }) => language === "json" || language === "clj");
   expect(shown).toHaveLength(2);
   for (const { text } of shown)
     expect(findOrder(readHistory(text), MODELS["register"]!.model).kind).toBe("linearizable");
 });
 
-test("docs/linearizability.md lists every model", () => {
+test("docs/simulator/histories.md lists every model", () => {
   const models = new Set(Object.values(MODELS).map(({ model }) => model));
   for (const [name, { model }] of Object.entries(MODELS))
     if (models.delete(model)) expect(PAGE).toContain(`| \`${name}\` `);

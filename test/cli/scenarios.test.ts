@@ -45,8 +45,8 @@ test("scenarios: a misspelled name gets a suggestion and exit code 2", () => {
   expect(out).toBe("");
 });
 
-test("the example file in docs/scenarios.md runs and passes", () => {
-  const page = readFileSync(new URL("../../docs/scenarios.md", import.meta.url), "utf8");
+test("the example file in docs/simulator/scenarios.md runs and passes", () => {
+  const page = readFileSync(new URL("../../docs/simulator/scenarios.md", import.meta.url), "utf8");
   const [, file] = /```json\n([^]*?)```/.exec(page)!;
   const { violation, marks } = runScenario(readScenario(file!));
   expect(violation).toBeUndefined();

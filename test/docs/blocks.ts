@@ -22,15 +22,22 @@ export function blocksOf(page: string): Block[] {
   let notRun = false;
   let file: string | undefined;
   for (let i = 0; i < lines.length; i++) {
-    notRun ||= /^<!-- not run: .+ -->$/.test(lines[i]!);
-    file ??= /^<!-- file: (\S+) -->$/.exec(lines[i]!)?.[1];
-    const comment = /^<!-- varies: (.*) -->$/.exec(lines[i]!);
+    const line = lines[i]!.trimStart();
+    notRun ||= /^<!-- not run: .+ -->$/.test(line);
+    file ??= /^<!-- file: (\S+) -->$/.exec(line)?.[1];
+    const comment = /^<!-- varies: (.*) -->$/.exec(line);
     if (comment !== null) varies = new RegExp(comment[1]!, "g");
-    const fence = /^```(\S*)$/.exec(lines[i]!);
+    // A block in a numbered step is indented.
+    const fence = /^( *)```(\S*)$/.exec(lines[i]!);
     if (fence === null) continue;
+    const [, indent, language] = fence;
     const start = ++i;
-    while (i < lines.length && lines[i] !== "```") i++;
-    blocks.push({ language: fence[1]!, text: lines.slice(start, i).join("\n"), line: start + 1, varies, notRun, file });
+    while (i < lines.length && lines[i] !== `${indent}\`\`\``) i++;
+    const text = lines
+      .slice(start, i)
+      .map((each) => each.slice(indent.length))
+      .join("\n");
+    blocks.push({ language, text, line: start + 1, varies, notRun, file });
     notRun = false;
     varies = file = undefined;
   }

@@ -28,9 +28,14 @@ import { fullTest } from "../support/size.ts";
 
 const PAGES = projectFiles().filter((file) => /^(README|docs\/.*)\.md$/.test(file));
 /** Their examples search many seeds. Other pages have each kind of block that these have. */
-const LONG_PAGES = ["simulator", "tutorial", "fast-check", "scenarios", "torture", "testing"].map(
-  (name) => `docs/${name}.md`,
-);
+const LONG_PAGES = [
+  "simulator/replay",
+  "start/tutorial",
+  "testing/fast-check",
+  "simulator/scenarios",
+  "testing/torture",
+  "testing/writing-tests",
+].map((name) => `docs/${name}.md`);
 const blocksIn = (page: string): Block[] => blocksOf(readFileSync(path.join(ROOT, page), "utf8"));
 const SCRIPTS = (
   JSON.parse(readFileSync(path.join(ROOT, "package.json"), "utf8")) as {

@@ -1,4 +1,4 @@
-/** The table of docs/undo.md. Its kinds and actions are the import's own decisions for an example of each situation. */
+/** The table of docs/runbooks/undo.md. Its kinds and actions are the import's own decisions for an example of each situation. */
 import { decide, decideAdvance } from "../../cli/undo/decide.ts";
 import { choicesWith, NODE, RECREATED } from "../cli/undo/inputs.ts";
 

@@ -3,11 +3,13 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { ZooKeeper } from "../../core/client/index.ts";
 import { COMMAND_NAMES } from "../../cli/shell/session.ts";
-import { PAGES, PART_NAMES, partsOf, withTables } from "./tables.ts";
+import { projectFiles } from "../support/project.ts";
+import { PART_NAMES, partsOf, withTables } from "./tables.ts";
 import { zookeeper } from "../support/node-zookeeper-client.ts";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 
 const read = (page: string): string => readFileSync(new URL(`../../${page}`, import.meta.url), "utf8");
+const PAGES = projectFiles().filter((file) => /^docs\/.*\.md$/.test(file) && partsOf(read(file)).length > 0);
 const OTHER_CLIENTS = "## Coming from another Node client";
 const readme = read("README.md");
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8")) as {
@@ -24,7 +26,7 @@ test("every generated table is used on some page", () => {
 });
 
 test("the manual names every method of the client, and none that it does not have", () => {
-  const section = read("docs/client.md").split(OTHER_CLIENTS)[0]!;
+  const section = read("docs/client/client.md").split(OTHER_CLIENTS)[0]!;
   const named = new Set([...section.matchAll(/`(?:zk\.)?([a-zA-Z0-9]+)(?:\(|`)/g)].map((match) => match[1]!));
   const own = Object.getOwnPropertyNames(ZooKeeper.prototype).filter((name) => name !== "constructor");
   expect(own.filter((name) => !named.has(name))).toEqual([]);
@@ -33,7 +35,7 @@ test("the manual names every method of the client, and none that it does not hav
 });
 
 test("the section for other clients maps every method of node-zookeeper-client, to methods that exist", () => {
-  const page = read("docs/client.md").split(OTHER_CLIENTS)[1]!;
+  const page = read("docs/client/client.md").split(OTHER_CLIENTS)[1]!;
   const theirs = Object.keys(Object.getPrototypeOf(zookeeper.createClient("127.0.0.1:2181", {})));
   expect(theirs.filter((name) => !page.includes(`\`${name}(`))).toEqual(["onConnectionManagerState"]);
   const ours = [...page.matchAll(/\bzk\.(\w+)/g)].map((match) => match[1]!);
@@ -41,7 +43,7 @@ test("the section for other clients maps every method of node-zookeeper-client, 
 });
 
 test("the manual names every command of the shell", () => {
-  const section = read("docs/shell.md");
+  const section = read("docs/client/shell.md");
   expect(COMMAND_NAMES.filter((name) => !section.includes(name))).toEqual([]);
 });
 
@@ -49,7 +51,7 @@ test("the manual names every entry point of the package, and none that it does n
   const entries = Object.keys(manifest.exports)
     .filter((name) => name !== "./package.json")
     .map((name) => name.replace(/^\./, "vivarium"));
-  const section = read("docs/package.md");
+  const section = read("docs/start/install.md");
   const named = [...section.matchAll(/^\| `(vivarium[^`]*)`/gm)].map((match) => match[1]);
   expect(named).toEqual(entries);
 });
@@ -60,12 +62,14 @@ test("README mentions only scripts that package.json has", () => {
 });
 
 test("the table for dashboards names only metrics that exist", () => {
-  const rows = read("docs/migration.md").split("## Dashboards")[1].split("\n## ")[0].match(/^\|.*/gm);
+  const rows = read("docs/operate/migration.md").split("## Dashboards")[1].split("\n## ")[0].match(/^\|.*/gm);
   const named = rows.flatMap((row) => row.split("|")[2].match(/(?<=`)\w+(?=`)/g) ?? []);
   expect(named).toContain("znode_count");
   expect(named.filter((name) => !METRICS.some((metric) => metric.name === name))).toEqual([]);
 });
 
 test("the manual has the package's number of dependencies", () => {
-  expect(read("docs/package.md")).toContain(`has ${Object.keys(manifest.dependencies).length} direct dependencies`);
+  expect(read("docs/start/install.md")).toContain(
+    `has ${Object.keys(manifest.dependencies).length} direct dependencies`,
+  );
 });

@@ -1,5 +1,5 @@
 /**
- * The examples of docs/chaos.md, with Debian's kazoo and Curator. A correct recipe passes the schedule that its naive version
+ * The examples of docs/testing/chaos.md, with Debian's kazoo and Curator. A correct recipe passes the schedule that its naive version
  * failed, and CHAOS_RUNS seeds with all faults.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";

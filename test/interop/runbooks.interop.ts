@@ -300,9 +300,9 @@ runbookTest(
   fullTest,
   "runbooks: save, restore, copy, seed and repair a single server",
   {
-    save: "backup.md: Save a backup",
-    restore: "backup.md: Restore a backup",
-    copy: "backup.md: Copy the files of a running server",
+    save: "operate/backup.md: Save a backup",
+    restore: "operate/backup.md: Restore a backup",
+    copy: "operate/backup.md: Copy the files of a running server",
     seed: "procedures.md: Seed an ensemble, or put a backup in place",
     repair: "repair.md: Repair a single server",
     tools: "repair.md: `vivarium data`",
@@ -428,7 +428,7 @@ ZOO_DATA_DIR=$DATA ZOO_DATA_LOG_DIR=$LOGS TMPDIR=$PWD exec "$@"
 runbookTest(
   test,
   "runbooks: empty a member and restore a backup on Kubernetes",
-  { empty: "kubernetes.md: Empty a member", restore: "kubernetes.md: Restore a backup" },
+  { empty: "runbooks/kubernetes.md: Empty a member", restore: "runbooks/kubernetes.md: Restore a backup" },
   async ({ empty, restore }) => {
     const site = await running(3);
     fs.writeFileSync(path.join(site.ensemble.directory, "kubectl"), KUBECTL, { mode: 0o755 });
@@ -475,7 +475,7 @@ runbookTest(
 runbookTest(
   test,
   "runbooks: the sample zoo.cfg passes doctor, serves, and can be backed up",
-  { checklist: "production.md: Production checklist", sample: "production.md: Sample zoo.cfg" },
+  { checklist: "operate/production.md: Production checklist", sample: "operate/production.md: Sample zoo.cfg" },
   async ({ checklist, sample }) => {
     const site = await prepare(3);
     for (const member of site.members) {
@@ -496,9 +496,9 @@ runbookTest(
     expect(await checklist.run(site, site.members[0], "vivarium doctor zoo.cfg")).toContain("Check passed");
     await site.serve(...site.members);
     const variables = { SERVER: "zoo.cfg", BACKUP: "." };
-    expect(await new Section("backup.md: Save a backup").run(site, site.members[0], 0, { variables })).toContain(
-      "Saved",
-    );
+    expect(
+      await new Section("operate/backup.md: Save a backup").run(site, site.members[0], 0, { variables }),
+    ).toContain("Saved");
   },
 );
 
@@ -506,11 +506,11 @@ runbookTest(
   fullTest,
   "runbooks: undo a deleteall and a setAcl -R",
   {
-    deleted: "undo.md: Bring back deleted nodes",
-    acl: "undo.md: Undo a wrong ACL",
-    history: "undo.md: The history of a path",
-    subtree: "undo.md: A subtree as it was",
-    login: "undo.md: Log in",
+    deleted: "runbooks/undo.md: Bring back deleted nodes",
+    acl: "runbooks/undo.md: Undo a wrong ACL",
+    history: "runbooks/undo.md: The history of a path",
+    subtree: "runbooks/undo.md: A subtree as it was",
+    login: "runbooks/undo.md: Log in",
   },
   async ({ deleted, acl, history, subtree, login }) => {
     const site = await running(1);

@@ -1,4 +1,4 @@
-/** The three commands of docs/undo.md, after a `deleteall` under load. */
+/** The three commands of docs/runbooks/undo.md, after a `deleteall` under load. */
 import path from "node:path";
 import { expect } from "vitest";
 import { formatSession } from "../../core/base/ids.ts";

@@ -13,7 +13,7 @@ test.each(MODES)("failure mode $number ($title) does not break Vivarium's client
   expect(failure).toBe(undefined);
 });
 
-test("node-zookeeper-client fails exactly the failure modes that docs/torture.md lists", async () => {
+test("node-zookeeper-client fails exactly the failure modes that docs/testing/torture.md lists", async () => {
   const file = new URL("./node-zookeeper-client.mjs", import.meta.url).href;
   const { adapter } = (await import(file)) as { readonly adapter: Adapter };
   const failed: number[] = [];

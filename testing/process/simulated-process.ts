@@ -19,7 +19,7 @@ export interface ProcessOptions {
    * session is left to expire. A failed assertion or a programming error fails the test regardless. Any other error
    * that no fault explains gives a warning.
    *
-   * The replay command in that warning fails at the error, and prints a full report. docs/warnings.md says which
+   * The replay command in that warning fails at the error, and prints a full report. docs/reference/warnings.md says which
    * errors a fault explains.
    */
   readonly restartAfter?: Millis;

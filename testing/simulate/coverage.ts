@@ -23,7 +23,7 @@ export interface Summary {
   readonly expiries: number;
   /** Restarts of processes under test. */
   readonly restarts: number;
-  /** Errors and non-zero exits that ended a process, and that a fault explains. docs/warnings.md has the rules. */
+  /** Errors and non-zero exits that ended a process, and that a fault explains. docs/reference/warnings.md has the rules. */
   readonly excusedErrors: number;
   /** For each fault that the test itself armed, the number of runs in which it struck. */
   readonly armed: readonly { readonly fault: string; readonly runs: number }[];
@@ -40,7 +40,7 @@ export interface Summary {
   };
   /** For each entry of the option `known`, the number of runs that it ended. */
   readonly known: Readonly<Record<string, number>>;
-  /** Signs that the test checks less than it seems to, or may not repeat. docs/warnings.md lists them. */
+  /** Signs that the test checks less than it seems to, or may not repeat. docs/reference/warnings.md lists them. */
   readonly warnings: readonly string[];
   /** A hash of every event and byte of all runs. Equal hashes mean identical runs. */
   readonly hash: number;

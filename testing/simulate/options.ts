@@ -65,7 +65,7 @@ export interface SimulateOptions<Values = unknown> extends RunOptions {
    */
   readonly nearRegressions?: number;
   /**
-   * Fails a test for the warnings that a sound test cannot get, as docs/warnings.md lists them.
+   * Fails a test for the warnings that a sound test cannot get, as docs/reference/warnings.md lists them.
    *
    * A test also fails if it has tested nothing: every run ended with a known finding, or no process got a ZooKeeper
    * session. The one exception is a test of processes that only talk to each other, such as a service and its caller.

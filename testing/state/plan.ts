@@ -9,7 +9,7 @@ export interface RunOptions extends Pick<BackendOptions, "servers" | "config" | 
   /**
    * An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`.
    *
-   * Besides the names in docs/testing.md, there are two more: `latency` allows `slow`, and `delay` allows both `pause`
+   * Besides the names in docs/testing/writing-tests.md, there are two more: `latency` allows `slow`, and `delay` allows both `pause`
    * and `slow`.
    *
    * With generated faults, the servers remove empty containers and expired TTL nodes within about a second.

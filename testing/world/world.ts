@@ -133,7 +133,7 @@ export class World {
     return this.until(() => this.backend.united, within);
   }
 
-  /** Injects a fault now; docs/faults.md lists the kinds. Throws a TypeError for an unknown kind or no duration. */
+  /** Injects a fault now; docs/reference/faults.md lists the kinds. Throws a TypeError for an unknown kind or no duration. */
   strike(fault: Fault): void {
     this.runner.strike(fault);
   }

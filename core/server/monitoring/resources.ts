@@ -60,7 +60,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "memory is running out",
     when: "the process and a second copy of the tree would take more than 80 % of the limit",
     alert: "ZooKeeperMemoryLow",
-    remedy: ["monitoring.md", "Memory"],
+    remedy: ["operate/monitoring.md", "Memory"],
     check: {
       every: SECOND / 4,
       shortages(status) {
@@ -75,7 +75,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "the JavaScript heap is running out",
     when: "more than 60 % is in use",
     alert: "ZooKeeperHeapLow",
-    remedy: ["monitoring.md", "Memory"],
+    remedy: ["operate/monitoring.md", "Memory"],
     check: {
       every: SECOND,
       shortages({ config }) {
@@ -91,7 +91,7 @@ export const RESOURCES: readonly Resource[] = [
     // Under a small limit, clients are refused from 69 % on.
     when: "more than 60 % are open",
     alert: "ZooKeeperDescriptorsLow",
-    remedy: ["monitoring.md", "File descriptors"],
+    remedy: ["operate/monitoring.md", "File descriptors"],
     check: {
       // Counting takes time in proportion to their number.
       every: MINUTE,
@@ -107,7 +107,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "a certificate expires soon, or has expired",
     when: "less than 30 days, and less than a quarter of its lifetime, are left",
     alert: "ZooKeeperCertificateExpires",
-    remedy: ["security.md", "Certificates that expire"],
+    remedy: ["operate/security.md", "Certificates that expire"],
     check: {
       every: 10 * SECOND,
       shortages: ({ config }) =>
@@ -123,7 +123,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: SEQUENCE_WARNING,
     when: "half of a node's numbers are used",
     alert: "ZooKeeperSequenceCounterHigh",
-    remedy: ["monitoring.md", "Sequence counters"],
+    remedy: ["operate/monitoring.md", "Sequence counters"],
   },
   {
     name: "epochs",
@@ -131,7 +131,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "epochs are running out",
     when: "half of the epochs are used",
     alert: "ZooKeeperEpochHigh",
-    remedy: ["monitoring.md", "Epochs"],
+    remedy: ["operate/monitoring.md", "Epochs"],
     check: {
       every: MINUTE,
       shortages: (status) => (epochsLeft(status) < EPOCH_MAX / 2 ? [{ left: epochsLeft(status) }] : []),

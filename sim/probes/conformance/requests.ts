@@ -79,7 +79,7 @@ const CASES: readonly Case[] = [
   [Code.RECONFIGDISABLED, OpCode.reconfig, [null, "1", null, -1n]],
 ];
 
-/** Apache's server answers these differently, or crashes: see docs/compatibility.md. */
+/** Apache's server answers these differently, or crashes: see docs/reference/compatibility.md. */
 const OWN_CASES: readonly Case[] = [
   [BADARGUMENTS, OpCode.createTTL, [node("/b"), -1n]],
   [BADARGUMENTS, OpCode.deleteContainer, "/a"],

@@ -19,7 +19,7 @@ const TIMEOUT = 60_000;
 export const IMAGE: string = readStatefulSet().container.image;
 
 export function manualsFile(): Deployment {
-  const source = "docs/deployment.md";
+  const source = "docs/operate/containers.md";
   const block = blocksOf(readFileSync(repositoryPath(source), "utf8")).find(({ language }) => language === "yaml")!;
   return { source, services: parse(block.text, { merge: true }).services };
 }

@@ -21,7 +21,7 @@ const { image, readinessProbe, livenessProbe } = SET.container;
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-/** `docker run` without arguments, and the health checks that docs/deployment.md promises. */
+/** `docker run` without arguments, and the health checks that docs/operate/containers.md promises. */
 async function runAlone(podman: Podman): Promise<void> {
   const host = await Host.create();
   const container = podman.run("alone", host, ["--dns=127.0.0.1", image]);

@@ -98,7 +98,7 @@ export class Project {
   }
 
   async tutorial(): Promise<void> {
-    for (const block of blocksIn("docs/tutorial.md")) {
+    for (const block of blocksIn("docs/start/tutorial.md")) {
       if (block.file !== undefined) writeFileOf(block, this.#directory);
       if (block.language !== "console") continue;
       for (const { command, output } of exchangesOf(block.text)) {

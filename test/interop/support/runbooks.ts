@@ -8,12 +8,12 @@ import { Process, run } from "./processes.ts";
 import { repositoryPath } from "./servers.ts";
 
 const RUNBOOKS: readonly string[] = [
-  "backup.md",
-  "kubernetes.md",
+  "operate/backup.md",
+  "runbooks/kubernetes.md",
   "procedures.md",
-  "production.md",
+  "operate/production.md",
   "repair.md",
-  "undo.md",
+  "runbooks/undo.md",
 ];
 
 /** Code in the text is a command if it begins with one of these programs, or passes a variable to any other. */

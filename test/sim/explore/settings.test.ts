@@ -39,7 +39,7 @@ test.each(["varied", "production", "storage"] as const)("fixed settings prevail 
 });
 
 test("the profile production has the settings of the production guide, apart from times and sizes", () => {
-  const [, text] = /```properties\n([^`]*)```/.exec(readFileSync("docs/production.md", "utf8"))!;
+  const [, text] = /```properties\n([^`]*)```/.exec(readFileSync("docs/operate/production.md", "utf8"))!;
   const site = new Site();
   site.write("data/myid", "1");
   const { server } = parseConfig(

@@ -13,7 +13,7 @@ test("the JSON Schema accepts the catalogue, generated scenarios, manual example
     ...SCENARIOS.map(({ scenario }) => writeScenario(scenario)),
     ...Array.from({ length: 50 }, (_, seed) => writeScenario(drawScenario(seed))),
     ...Array.from(
-      (read("docs/scenarios.md") + read("docs/scenario-keys.md")).matchAll(/```json\n([^`]*)```/g),
+      (read("docs/simulator/scenarios.md") + read("docs/reference/scenario-file.md")).matchAll(/```json\n([^`]*)```/g),
       ([, json]) => json!,
     ),
     JSON.stringify({ clients: [{}], faults: FAULT_KINDS.map(({ example }) => ({ when: { at: 1 }, fault: example })) }),
