@@ -19,7 +19,8 @@ esac
 for script in "$conf/zookeeper-env.sh" "$conf/java.env"; do
   [ -f "$script" ] || continue
   if [ "${VIVARIUM_CONTAINER:-}" = image ] && [ "$(id -u)" -eq 0 ]; then
-    # The server's user may be able to write the script, so root does not run it.
+    # The server's user may be able to write the script, so root does not run it. It runs as user 1000, and only
+    # these two variables are taken from it.
     for name in JVMFLAGS SERVER_JVMFLAGS; do
       # shellcheck disable=SC2016
       value=$(setpriv --reuid 1000 --regid 1000 --clear-groups bash -c '[ -r "$0" ] && { . "$0" >&2; printf %s "${!1}"; }' "$script" "$name") ||

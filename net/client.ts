@@ -29,9 +29,13 @@ import type { KerberosLogin } from "./sasl/gssapi-exchanges.ts";
 
 /** Options of {@link connect} and {@link open}. */
 export interface ConnectOptions extends ClientOptions, ClientDiallingOptions {
-  /** A SASL login with DIGEST-MD5. */
+  /** A SASL login with DIGEST-MD5, on every connection before any request. A failure ends the client with `AUTHFAILED`. */
   readonly sasl?: { readonly username: string; readonly password: string } | false | undefined;
-  /** A SASL login with Kerberos. `service` defaults to `zookeeper/_HOST`. Needs the package koffi. */
+  /**
+   * A SASL login with Kerberos. `service` defaults to `zookeeper/_HOST`. Needs the package koffi, and starts a child
+   * process. If the KDC does not answer, a login that needs a new ticket is tried until `connectTimeout`. If the Kerberos
+   * library gives up before that, or the login is refused, the client ends with `AUTHFAILED`.
+   */
   readonly kerberos?: (KerberosLogin & { readonly service?: string | undefined }) | false | undefined;
   /** Receives the client's log lines as text, such as each failed attempt to connect. `console` will do. */
   readonly logger?: PlainLogger | undefined;

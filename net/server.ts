@@ -62,7 +62,10 @@ export interface RunningServer {
  * ensemble closes client connections until a quorum has elected a leader; `facts.role` reports each change.
  *
  * `config` is the path of a zoo.cfg, or its keys and values: `startServer({ clientPort: 0, dataDir: "data" })`. Rejects
- * with {@link StartError}. Unknown keys are warnings in a file and errors in an object.
+ * with {@link StartError}. Unknown keys are warnings in a file and errors in an object. `JVMFLAGS` is not read.
+ *
+ * Several servers can run in one process, each on its own directory. Under heavy writes, run Node with
+ * `--heap-growing-percent=300`, as `vivarium serve` does, so that major collections are less frequent.
  */
 export async function startServer(
   config: string | Settings | ServeConfig,

@@ -21,7 +21,7 @@ export interface Volume {
  * With n retained snapshots, a purge keeps the n - 1 logs between them, the log before the oldest, and the current one.
  * One more snapshot is being written. Without autopurge, the largest log so far stands in for the limit: the server may
  * never be purged, or never get large values. A member also needs room for kept files up to their limit, and in a repair
- * for one snapshot and log beside its damaged history. docs/start/first-ensemble.md has the formula.
+ * for one snapshot and log beside its damaged history. docs/operate/production.md has the formula.
  */
 export async function volumeWarnings(
   config: ServeConfig,

@@ -94,7 +94,7 @@ spec:
             - { name: ZOO_AUTOPURGE_PURGEINTERVAL, value: "1" }
             - name: ZOO_CFG_EXTRA
               # Pods start in any order, and one with data loads slowest. With recoverFromBestCopy, pods that have lost
-              # their volumes wait for it instead of serving an empty tree, and then go on from its data.
+              # their volumes wait for it instead of serving an empty tree, and then continue from its data.
               # Any client can claim an open /. Enable snapshot and restore only after restricting its ACL.
               value: |
                 quorumListenOnAllIPs=true
@@ -135,5 +135,5 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           # With the limits above and snapshots of 512 MiB, the history takes 3.25 GiB, kept files 1 GiB and a repair 0.8 GiB
-          # ("Purging" in docs/start/first-ensemble.md). The rest holds one history that is set aside, and 1.7 GiB between two purges.
+          # ("Purging" in docs/operate/production.md). The rest holds one history that is set aside, and 1.7 GiB between two purges.
           requests: { storage: 10Gi }

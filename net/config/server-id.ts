@@ -6,7 +6,7 @@ import { ExitCode, StartError } from "../start-error.ts";
 
 /**
  * Undefined when there is none, or it is negative: -1 is Apache's value for no id, and its
- * standalone server starts with any number. Throws {@link StartError}.
+ * standalone server starts with any number. Session ids then begin with 1. Throws {@link StartError}.
  */
 export function readServerId(dataDir: string): number | undefined {
   const file = path.join(dataDir, "myid");

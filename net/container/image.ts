@@ -15,7 +15,16 @@ export interface Choice {
 /** Bitnami's image has these variables of the official image too. */
 const SHARED = /^(JVMFLAGS|ZOO_(TICK_TIME|(INIT|SYNC)_LIMIT|MAX_CLIENT_CNXNS|4LW_COMMANDS_WHITELIST|\w+_DIR))$/;
 
-/** The volumes decide between the images whose variables are set. If they do not, the variables decide alone. */
+/**
+ * The volumes decide between the images whose variables are set. If they do not, the variables decide alone. The first
+ * rule that applies gives the image:
+ *
+ * 1. The data, or the only data volume, is in Confluent's or Bitnami's directory, and a variable of that image is set.
+ * 2. ZOO_SERVERS means the official image if it has `server.N=`, and otherwise Bitnami's.
+ * 3. ZOOKEEPER_SERVERS means Confluent's.
+ * 4. ZOO_MY_ID or ZOO_STANDALONE_ENABLED means the official image.
+ * 5. Any other variable means the image to which it belongs.
+ */
 export function chooseImage(given: Given, mounts: Mounts, findings: Findings): Choice {
   const guess = imageOfVariables(given);
   const rivals = IMAGES.filter((image) => image !== guess).flatMap((image) => signsOf(image, given));

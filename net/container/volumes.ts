@@ -28,7 +28,8 @@ export const IMAGE_DIRECTORIES: readonly string[] = [
 
 /**
  * The directories in `values`, which are the lines from the variables; else those that hold data; else those that the
- * user has mounted; else the official image's.
+ * user has mounted; else the official image's. Of several mounted ones, that of `image` is preferred. If only `dataDir`
+ * has a volume, the logs go to its subdirectory `log`, or in Bitnami's directory beside the snapshots.
  */
 export function findVolumes(
   { image, given }: ContainerSettings,

@@ -120,7 +120,7 @@ async function checkPorts(config: ServeConfig, findings: Findings): Promise<void
   }
   const listeners = listenersOf(config);
   const client = listeners.find(({ port }) => port === "client");
-  // Before a migration, the server that is to be replaced still has the ports.
+  // Before a migration, the server that is to be replaced still has the ports. One with only a TLS port cannot be asked.
   const replacing =
     client === undefined || ((await tryBind(client))?.code === "EADDRINUSE" && (await answersSrvr(client)));
   const isShared = await startsWithSharedPort(config);

@@ -38,7 +38,7 @@ export type ConnectionKind = "client" | "http" | "peer";
 /**
  * An accepted connection of `kind` is kept only if its descriptor number is below this. From the top of `max`, a share
  * is reserved for files and outgoing connections, the next for the quorum and election ports, and the next for HTTP
- * probes.
+ * probes. Together they are 416 descriptors, or about a third of a small limit.
  */
 export function descriptorCeiling(max: number, kind: ConnectionKind): number {
   const share = (part: number, most: number): number => Math.min(Math.ceil(max / part), most);

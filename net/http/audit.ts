@@ -2,6 +2,7 @@
 import { auditLine } from "../../core/pipeline/audit.ts";
 import type { Call } from "./command.ts";
 
+/** A restore logs `invoked` before it changes anything, and its result afterwards. */
 export function auditCommand(
   { instance, caller: { user, ip } }: Pick<Call, "instance" | "caller">,
   operation: string,

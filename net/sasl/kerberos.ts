@@ -1,4 +1,8 @@
-/** Kerberos logins for servers and clients. The exchanges run in a helper process, so that no call blocks this one. */
+/**
+ * Kerberos logins for servers and clients. The exchanges run in a helper process, so that no call blocks this one. If the
+ * KDC does not answer, only logins that need a new ticket wait. A member gives one up after `syncLimit` ticks, and tries
+ * again. Accepting a login never contacts the KDC.
+ */
 import type { Address } from "../../core/actor.ts";
 import type { SaslAcceptor, SaslInitiator } from "../../core/protocol/sasl.ts";
 import { splitAddress } from "../host/tcp.ts";
