@@ -40,9 +40,15 @@ export const ENSEMBLE: readonly KeyRow[] = [
     d.ensemble.standaloneEnabled = v;
   }),
   ensembleOnly(
-    row("reconfigEnabled", flag, false, "members can be changed while the ensemble runs", (d, v) => {
-      d.server.reconfigEnabled = v;
-    }),
+    row(
+      "reconfigEnabled",
+      flag,
+      false,
+      "members can be changed while the ensemble runs; the server must be able to replace zoo.cfg and add files beside it, or a restart brings back the old members",
+      (d, v) => {
+        d.server.reconfigEnabled = v;
+      },
+    ),
   ),
   ensemble(
     "peerType",
@@ -74,7 +80,7 @@ export const ENSEMBLE: readonly KeyRow[] = [
       "electionPortBindRetry",
       integer("tries", 3),
       3,
-      "attempts at the start to bind the election and quorum ports; 0 = unlimited",
+      "attempts at startup to bind the election and quorum ports; 0 = unlimited; unless this key is set, a member waits without limit for its own name to resolve",
       (d, v) => {
         d.quorum.bindTries = v;
       },
@@ -134,14 +140,14 @@ export const ENSEMBLE: readonly KeyRow[] = [
     "autoRepair",
     "autoRepair",
     flag,
-    "a member with a damaged log or snapshot is repaired from the leader; not in Apache",
+    "a member with a damaged log or snapshot is repaired from the leader (not in Apache)",
   ),
   ensembleOnly(
     row(
       "recoverFromBestCopy",
       flag,
       false,
-      "when a quorum has lost data and every voter is present, go on from the best copy, which may lack acknowledged writes; not in Apache",
+      "when a quorum has lost data and every voter is present, continue from the best copy, which may lack acknowledged writes (not in Apache)",
       (d, v) => (d.ensemble.recoverFromBestCopy = v),
     ),
   ),
@@ -181,7 +187,7 @@ export const ENSEMBLE: readonly KeyRow[] = [
     "multiAddress.enabled",
     flag,
     false,
-    "allow several addresses for a member",
+    "allow several addresses for a member, as in `a:2888:3888|b:2888:3888`; it listens on all, and the others try them in order",
     (d, v) => (d.ensemble.multiAddress = v),
   ),
   ignored("multiAddress.*", "addresses are tried in order, without ICMP checks"),

@@ -49,7 +49,7 @@ const PORTS: readonly KeyRow[] = [
     "java.net.preferIPv6Addresses",
     flag,
     false,
-    "bind a host name to its IPv6 address",
+    "bind a host name to its IPv6 address instead of its first IPv4 address",
     (d, v) => (d.preferIPv6 = v),
   ),
   row(
@@ -64,7 +64,7 @@ const PORTS: readonly KeyRow[] = [
     "bareSockets",
     flag,
     true,
-    "use Node's undocumented TCP and TLS handles, which is faster; false = use net.Socket; not in Apache",
+    "use Node's undocumented TCP and TLS handles, which is faster; false = use net.Socket (not in Apache)",
     (d, v) => (d.bareSockets = v),
   ),
   row("client.portUnification", flag, false, "plain and TLS on clientPort", (d, v) => (d.portUnification = v)),
@@ -89,13 +89,13 @@ const SESSIONS: readonly KeyRow[] = [
     "maxWatchesPerConnection",
     "maxWatchesPerConnection",
     integer("watches", 1_000_000),
-    "a request for a further watch fails with SYSTEMERROR; 0 = no limit; not in Apache",
+    "a request for a further watch fails with SYSTEMERROR; 0 = no limit (not in Apache)",
   ),
   row(
     "maxWatchBytesPerConnection",
     integer("bytes", 100_000_000, 0, Number.MAX_SAFE_INTEGER),
     "1 KiB x maxWatchesPerConnection, from 8 MiB to 2 GiB",
-    "limit on the memory of a connection's watches; each watch counts as 72 bytes plus its path; 0 = no limit; not in Apache",
+    "limit on the memory of a connection's watches; each watch counts as 72 bytes plus its path; 0 = no limit (not in Apache)",
     (d, v) => (d.server.maxWatchBytesPerConnection = v),
   ),
   server(
@@ -118,7 +118,7 @@ const STORAGE: readonly KeyRow[] = [
     "directWrites",
     flag,
     true,
-    "write the log past the page cache (O_DIRECT) on Linux, unless address space is limited; not in Apache",
+    "write the log past the page cache (O_DIRECT) on Linux, unless address space is limited (not in Apache)",
     (d, v) => (d.directWrites = v),
   ),
   server("fsync.warningthresholdms", "fsyncWarningThreshold", milliseconds(1000), "a slower sync is logged"),
@@ -134,7 +134,12 @@ const STORAGE: readonly KeyRow[] = [
     flag,
     "start with a log but without any snapshot; remove it afterwards, because it can hide lost snapshots",
   ),
-  server("db.autocreate", "dbAutocreate", flag, "an empty directory is an empty database"),
+  server(
+    "db.autocreate",
+    "dbAutocreate",
+    flag,
+    "an empty directory is an empty database; with false, an empty file `initialize` in dataLogDir or dataDir allows one startup without data, unless the directory shows that data was lost",
+  ),
   server(
     "serializeLastProcessedZxid.enabled",
     "serializeLastProcessedZxid",
@@ -226,7 +231,7 @@ const LIMITS: readonly KeyRow[] = [
     "largeRequestThreshold",
     "largeRequestThreshold",
     integer("bytes", 1_000_000, -1),
-    "a larger request counts as large; -1 = none does",
+    "a request above this size counts towards largeRequestMaxBytes; -1 = off",
   ),
   server(
     "largeRequestMaxBytes",
@@ -330,21 +335,33 @@ const AUTH: readonly KeyRow[] = [
     "enable the digest scheme",
     (d, v) => (d.auth.digestEnabled = v),
   ),
-  row("DigestAuthenticationProvider.superDigest", text("super:base64"), "none", "super user of digest", (d, v) => {
-    d.auth.superDigest = v;
-  }),
+  row(
+    "DigestAuthenticationProvider.superDigest",
+    text("super:base64"),
+    "none",
+    "the name and password hash of the super user, who bypasses ACLs",
+    (d, v) => {
+      d.auth.superDigest = v;
+    },
+  ),
   row(
     "DigestAuthenticationProvider.digestAlg",
     { name: `one of ${DIGEST_ALGORITHM_NAMES.join(", ")}`, example: "SHA1", parse: digestAlgorithmNamed },
     "SHA1",
-    "the hash that digest uses; the JDK's aliases work too",
+    "the hash of digest passwords, in upper or lower case; the JDK's aliases work too",
     (d, v) => {
       d.auth.digestAlgorithm = v;
     },
   ),
-  row("X509AuthenticationProvider.superUser", text("CN=admin"), "none", "super user of x509", (d, v) => {
-    d.auth.x509SuperUser = v;
-  }),
+  row(
+    "X509AuthenticationProvider.superUser",
+    text("CN=admin"),
+    "none",
+    "the subject of a certificate that bypasses ACLs",
+    (d, v) => {
+      d.auth.x509SuperUser = v;
+    },
+  ),
   row("ssl.authProvider", oneOf("x509"), "x509", "which provider reads certificates", (d) => (d.x509 = true)),
   row(
     "ensembleAuthName",

@@ -75,7 +75,7 @@ export const METRICS_KEYS: readonly KeyRow[] = [
       "metricsProvider.httpsPort",
       portOrOff,
       "none",
-      "port of /metrics with HTTPS; may equal httpPort",
+      "port of /metrics with HTTPS; may equal httpPort; changed stores are reloaded without a restart",
       (d, v) => (d.metrics.httpsPort = v),
     ),
     ...tlsRows(METRICS_TLS)

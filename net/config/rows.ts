@@ -263,7 +263,7 @@ export function tlsRows(use: TlsUse): KeyRow[] {
   };
   const dialler =
     use === QUORUM_TLS
-      ? "when this server dials another"
+      ? "for connections to other servers"
       : "that `status` presents to a server with only a TLS port; the shell reads this key from a -D flag";
   return [
     ...store("keyStore", "server.pem", "required", "key and certificates"),
@@ -275,7 +275,7 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       "trustSystemCAs",
       flag,
       "false",
-      "without a trust store, trust Node's CA list and NODE_EXTRA_CA_CERTS; not a key of Apache's",
+      "without a trust store, trust Node's CA list and NODE_EXTRA_CA_CERTS, which admits any certificate of a public CA (not in Apache)",
     ),
     tls(
       "protocol",
@@ -291,7 +291,13 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       `${use.prefix}protocol`,
       "only these protocols",
     ),
-    tls("ciphersuites", "cipherSuites", list("TLS_AES_256_GCM_SHA384"), "Node's", "only these cipher suites"),
+    tls(
+      "ciphersuites",
+      "cipherSuites",
+      list("TLS_AES_256_GCM_SHA384"),
+      "Node's",
+      "only these cipher suites; without a suite of TLS 1.3, that version is off",
+    ),
     tls(
       "clientAuth",
       "clientAuth",
@@ -309,7 +315,7 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       "clientHostnameVerification",
       flag,
       String(use === QUORUM_TLS),
-      "also verify the host names of incoming connections",
+      "the certificate of an incoming connection must name its address or, between servers, the host of any member",
     ),
     tls(
       "allowReverseDnsLookup",

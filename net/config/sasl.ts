@@ -88,7 +88,7 @@ export const SASL: readonly KeyRow[] = [
     "security.auth_to_local",
     "rules",
     { name: "a list of auth_to_local rules", example: "DEFAULT", parse: parseNameRules },
-    "maps principals to names",
+    "maps principals to names; DEFAULT covers the default_realm of krb5.conf, and a principal that no rule covers keeps its full name",
     "DEFAULT",
   ),
   sasl("quorum.auth.enableSasl", "quorumEnabled", flag, "accept SASL from other servers"),

@@ -1,8 +1,10 @@
 /** The reference of the server. */
 import { METRICS } from "../../../core/server/monitoring/metrics.ts";
+import type { Metric } from "../../../core/server/monitoring/metrics.ts";
 import { CONFIG_KEY_GROUPS } from "../../../net/config/keys.ts";
 import type { KeyGroup, KeyRow } from "../../../net/config/rows.ts";
 import { EXPLAINED, NOT_SENT } from "../../campaigns/differential/explained.ts";
+import { containerReference } from "./container.ts";
 import { code, table } from "./markdown.ts";
 
 const NOT_IN_APACHE = " (not in Apache)";
@@ -11,28 +13,30 @@ export const SERVER_PARTS = {
   "zoo.cfg": () => CONFIG_KEY_GROUPS.map(keyTable).join("\n\n"),
   metrics: () => {
     const own = METRICS.filter(({ help }) => help.includes(NOT_IN_APACHE));
-    const shared = METRICS.filter((metric) => !own.includes(metric)).map(({ name }) => code(name));
-    const rows = own.map(({ name, type, help }) => [code(name), type, help.replace(NOT_IN_APACHE, "")]);
-    return [
-      table(["name", "type", "meaning"], rows),
-      "<details><summary>Metrics that Apache has too</summary>",
-      shared.join(", "),
-      "</details>",
-    ].join("\n\n");
+    const shared = METRICS.filter((metric) => !own.includes(metric));
+    return ["## Vivarium's own metrics", metricTable(own), "## Metrics that Apache has too", metricTable(shared)].join(
+      "\n\n",
+    );
   },
+  container: containerReference,
   differences: () =>
     [
       table(
-        ["what", "why"],
+        ["Case", "Difference"],
         EXPLAINED.map(({ name, reason }) => [name, reason]),
       ),
       "The comparison cannot send the following requests, for which the servers also differ:",
       table(
-        ["what", "why"],
+        ["Case", "Difference"],
         NOT_SENT.map(({ what, reason }) => [what, reason]),
       ),
     ].join("\n\n"),
 };
+
+function metricTable(metrics: readonly Metric[]): string {
+  const rows = metrics.map(({ name, type, help }) => [code(name), type, help.replace(NOT_IN_APACHE, "")]);
+  return table(["Name", "Type", "Meaning"], rows);
+}
 
 function keyTable({ title, rows }: KeyGroup): string {
   const effective = rows.filter((row) => row.note === undefined && !repeatsClientTls(row) && !repeatsKeyStore(row));
@@ -42,13 +46,14 @@ function keyTable({ title, rows }: KeyGroup): string {
   const parts = [`<details><summary>${title} (${rows.length})</summary>`];
   parts.push(
     table(
-      ["key", "value", "default", "meaning"],
+      ["Key", "Value", "Default", "Meaning"],
       effective.map((row) => [code(row.key), valueOf(row), row.byDefault, row.meaning]),
     ),
   );
   if (ofStores.length > 0) parts.push(`These work like the same keys of \`ssl.keyStore\`: ${ofStores.join(", ")}.`);
   if (repeated.length > 0) parts.push(`These work like the same keys without \`quorum.\`: ${repeated.join(", ")}.`);
-  if (idle.length > 0) parts.push(`Accepted and ignored: ${idleList(idle)}.`);
+  if (idle.length > 0)
+    parts.push("Unless the table lists them, these keys are accepted and have no effect:", idleList(idle));
   parts.push("</details>");
   return parts.join("\n\n");
 }
@@ -57,18 +62,21 @@ function keyTable({ title, rows }: KeyGroup): string {
 function idleList(rows: readonly KeyRow[]): string {
   const byReason = new Map<string, string[]>();
   for (const { key, note = "" } of rows) byReason.set(note, [...(byReason.get(note) ?? []), code(key)]);
-  return [...byReason].map(([reason, keys]) => `${keys.join(", ")} (${reason})`).join("; ");
+  return [...byReason].map(([reason, keys]) => `- ${keys.join(", ")}: ${reason}`).join("\n");
 }
 
 /** The kind of value in brief, as the page explains above the tables. A kind that needs an example shows one. */
 function valueOf({ kind, example }: KeyRow): string {
   if (/^(a non-empty string|a class name)/.test(kind)) return `e.g. ${code(example)}`;
+  if (kind === '""') return "not supported";
+  if (kind.startsWith('"')) return `only ${kind.replaceAll('"', "`")}`;
   const brief = kind
+    .replace("or one with the unit", "or a number with the unit")
     .replace("true or false", "boolean")
     .replace("a port from 0 to 65535", "port")
     .replace(" of at least ", " ≥ ")
     .replace(/^(a whole number of|one of|a comma-separated|an?) /, "");
-  return /^(a comma-separated list|host)/.test(kind) ? `${brief}, e.g. ${code(example)}` : brief;
+  return /^(a comma-separated list|host|numbers)/.test(kind) ? `${brief}, e.g. ${code(example)}` : brief;
 }
 
 /** Whether the key is the password or the type of a further store for clients' TLS. */
