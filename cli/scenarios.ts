@@ -24,7 +24,7 @@ const GAP = "  ";
 export function register(command: Command): void {
   command
     .argument("[name]", "print this scenario as a file")
-    .option("--json", "print the catalogue as JSON")
+    .option("--json", 'print the catalogue as JSON; "real" says whether a scenario also runs on real servers')
     .addHelpText(
       "after",
       `

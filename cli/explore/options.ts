@@ -118,7 +118,9 @@ export function addOptions(command: Command): Command {
       `
 Each seed generates a scenario and runs it in virtual time: clients send requests while servers crash and links fail.
 Then all faults heal, and the history is checked against ZooKeeper's guarantees. A failure is shrunk, printed as a
-timeline, and saved as a scenario file and a run page, in data/failures or --out.
+timeline, and saved as a scenario file and a run page, in data/failures or --out. The files are seed-N.json,
+seed-N.shrunk.json and seed-N.html. With a planted bug, their names begin with the name of that bug.
+After its first run, a seed makes further runs, which place faults at single steps of the protocol.
 A seed that hangs or runs out of memory is a failure too. With --workers 0 nothing detects such a seed.
 Ctrl-C finishes the running seeds; a second Ctrl-C stops at once.
 

@@ -66,7 +66,7 @@ export function addOptions(command: Command): Command {
         .conflicts(["real", "apache"]),
     )
     .option("--strict", "waive no invariant: data that the faults lose is a violation")
-    .option("--require-faults", "fail if a fault never strikes, has no effect or is cut short")
+    .option("--require-faults", "fail if a fault is never injected, has no effect or is cut short")
     .option("--json", "print the results as JSON")
     .option("--junit <file>", "write the results as JUnit XML")
     .option("--verbose", "list the checks that were relaxed; for several scenarios, also print each timeline")

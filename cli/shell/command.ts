@@ -30,16 +30,19 @@ interface ShellOptions {
 }
 
 const HELP = `
-Options, as zkCli has them (one dash or two):
-  -server host:port[,...][/chroot]   where to connect (localhost:2181), or dns-srv://NAME[/chroot]
-  -timeout ms                        the session's timeout (30000, or 30s)
-  -r                                 allow read-only servers
+Options, as zkCli has them:
+  -server host:port[,...][/chroot]   where to connect (default: localhost:2181); also dns-srv://NAME[/chroot]
+  -timeout ms                        the session timeout, such as 30s (default: 30000)
+  -r, -readonly                      allow read-only servers
   -waitforconnection                 wait for a connection before running commands
   -client-configuration file         Java client properties: zookeeper.client.secure=true, zookeeper.ssl.*,
                                      jute.maxbuffer
   --json                             one JSON value per result, error and event
+
+Each option takes one dash or two.
 For SASL, set CLIENT_JVMFLAGS=-Djava.security.auth.login.config=FILE, a JAAS file with a Client section.
 Without a command it reads lines; "help" lists the commands.
+
 Exit code: 0, 1 when a command failed, 127 when there is no such command.`;
 
 export function register(command: Command): void {
