@@ -1,8 +1,9 @@
 // Writes the JSON Schema of scenario files from their validator. Runs after tsc, as part of `npm run build`.
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { toJsonSchema } from "@valibot/to-json-schema";
 import { DEFAULT_SERVER_CONFIG } from "../dist/core/config.js";
 import { limitsOf } from "../dist/core/limits.js";
+import { DESCRIPTIONS } from "../dist/sim/scenario/descriptions.js";
 import { SCENARIO_FILE } from "../dist/sim/scenario/file.js";
 
 /** Checks that JSON Schema cannot express are left to the validator. */
@@ -30,13 +31,11 @@ function keysNamed(parent, name) {
 }
 
 function addDescriptions(root) {
-  const page = readFileSync(new URL("../docs/reference/scenario-file.md", import.meta.url), "utf8");
-  for (const section of page.split(/^## /m).slice(1)) {
-    const [path, ...lines] = section.split(/\r?\n/);
+  for (const [path, description] of DESCRIPTIONS) {
     const keys = path.split(".").reduce((parents, name) => parents.flatMap((each) => keysNamed(each, name)), [root]);
     if (keys.length === 0)
-      throw new Error(`docs/reference/scenario-file.md describes ${path}, which is no key of a scenario`);
-    for (const key of keys) key.description = lines.join("\n").trim();
+      throw new Error(`sim/scenario/descriptions.ts describes ${path}, which is no key of a scenario`);
+    for (const key of keys) key.description = description;
   }
 }
 

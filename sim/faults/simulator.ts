@@ -41,6 +41,31 @@ const ROLE_RETRY: Millis = 5;
  *
  * The network, each host, each disk and each client draw from their own random stream, so a change in one does not
  * reshuffle the others. Inside a handler, the platform's clocks, timers and randomness throw.
+ *
+ * An error in a handler ends that process, and is passed to `onExit`. Without `onExit`, it is printed as a warning.
+ *
+ * ```js
+ * import { Simulator } from "vivarium/sim";
+ *
+ * const events = ["Started", "Accepted", "Connected", "Received", "Drained", "Closed", "DiskDone", "StopRequested"];
+ * const idle = Object.fromEntries(events.map((event) => [`on${event}`, () => {}]));
+ * function boot() {
+ *   let renewAt = Infinity;
+ *   const renew = ({ now }) => {
+ *     if (now > renewAt + 200) throw new Error("the lease has expired");
+ *     renewAt = now + 100;
+ *   };
+ *   return { ...idle, onStarted: renew, onDeadline: renew, deadline: () => renewAt };
+ * }
+ *
+ * const world = new Simulator({
+ *   seed: 1,
+ *   faults: [{ when: { at: 250 }, fault: { kind: "pause", host: "holder", lasts: 500 } }],
+ *   onExit: (host, exit) => console.log(`${host.name}: ${exit.kind === "threw" ? exit.error.message : exit.kind}`),
+ * });
+ * world.addHost({ name: "holder", boot }).start();
+ * world.run({ until: 1000 }); // holder: the lease has expired
+ * ```
  */
 export class Simulator extends World implements FaultWorld {
   /** @internal */

@@ -18,7 +18,7 @@ export interface FaultAccount {
   readonly index: number;
   /** A fault that another of the scenario's faults ends, such as a `heal`, is not cut short. */
   readonly outcome: "as written" | "never struck" | "no effect" | "cut short";
-  /** Undefined if it never struck. */
+  /** Undefined if it was never injected. */
   readonly struckAt: Millis | undefined;
   /** 0 for a fault without a duration. */
   readonly lasted: Millis;

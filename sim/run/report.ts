@@ -36,7 +36,7 @@ export interface RunOptions {
   readonly brief?: boolean;
   /** The guarantees not to check. Default: those that the scenario's faults, such as a lost disk, can break. */
   readonly budget?: Waivers;
-  /** A fault that never strikes, has no effect or is cut short is a violation, unless the fault is `optional`. */
+  /** A fault that is never injected, has no effect or is cut short is a violation, unless the fault is `optional`. */
   readonly requireFaults?: boolean;
   /** @internal See server-classes.ts. */
   readonly exportedClasses?: boolean;

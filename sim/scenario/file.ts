@@ -162,7 +162,7 @@ function namesOf<T extends object>(entries: T): OptionNames<T> {
 }
 
 const TOO_NEW = `this release reads versions up to ${FORMAT_VERSION}; the file needs a newer Vivarium`;
-/** The schema of a file. The build turns it into dist/scenario.schema.json. The fields are described in `Scenario`. */
+/** The schema of a file. The build turns it into dist/scenario.schema.json. descriptions.ts describes its keys. */
 export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   ...SCENARIO,
   version: v.optional(v.pipe(count, v.maxValue(FORMAT_VERSION, TOO_NEW))),

@@ -55,7 +55,7 @@ export interface ClientPlan {
 export interface ScenarioFault extends ScheduledFault {
   /** Repeats the fault. A role such as `leader` is resolved each time. */
   readonly repeat?: Repeat;
-  /** The scenario is a valid test even if this fault does not strike, has no effect or ends early. */
+  /** The scenario is a valid test even if this fault is not injected, has no effect or ends early. */
   readonly optional?: boolean;
 }
 

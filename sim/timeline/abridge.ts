@@ -1,6 +1,9 @@
 /**
  * Shortens a run's timeline: collapses repetitions, and keeps the end and the weightiest lines. `key` lines always
  * stay, then faults, then `turn` lines (milestones such as new leaders), then `minor` ones.
+ *
+ * In any timeline, a line whose events span more than 50 ms ends with `until`. Where a run makes many requests, they
+ * are counted instead of listed. The requests that the violation names are always listed.
  */
 import type { Micros } from "../base/time.ts";
 import type { Line } from "./interval.ts";

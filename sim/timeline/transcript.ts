@@ -12,7 +12,7 @@ export interface TranscriptLine {
 }
 
 export interface Wanted {
-  /** Events, in the format of docs/simulator/replay.md. */
+  /** Events, in the format of docs/reference/formats.md. */
   readonly transcript?: boolean;
   readonly packets?: boolean;
   readonly from?: Micros;

@@ -1,4 +1,4 @@
-/** Lists a record's fields from its schema: "`host`, `how` (reset/half), `again?`". */
+/** Lists a record's fields from its schema: "`host`, `how` (reset, half), `again?`". */
 import type { Schema } from "../../sim/base/schema.ts";
 
 /** The parts of valibot's schemas that are read here. */
@@ -19,5 +19,5 @@ export function fieldsOf(schema: Schema<unknown>, but: string): string {
 
 function fieldOf(name: string, shape: Shape): string {
   const words = (shape.wrapped ?? shape).options?.filter((option) => typeof option === "string") ?? [];
-  return `\`${name}${shape.wrapped === undefined ? "" : "?"}\`${words.length === 0 ? "" : ` (${words.join("/")})`}`;
+  return `\`${name}${shape.wrapped === undefined ? "" : "?"}\`${words.length === 0 ? "" : ` (${words.join(", ")})`}`;
 }

@@ -12,6 +12,13 @@ import { known, ofRestart } from "../effects.ts";
 /**
  * The process is killed, and restarts after `down`. With `power`, the machine loses power too, and the value says which
  * unsynced writes survive. With `again`, it crashes once more after that many events, usually during recovery.
+ *
+ * Without `power`, completed writes stay in the page cache, and pending ones are lost. Peers see FIN, or RST if input
+ * was unread.
+ *
+ * With `power`, peers are not notified. Of the unsynced data, a prefix or a suffix that is torn at any byte can
+ * survive, or any set of 512-byte sectors. A log that loses its first byte loses its whole first sector. Unsynced
+ * directory entries may likewise survive or be lost.
  */
 export interface Crash {
   readonly kind: "crash";

@@ -3,7 +3,11 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { exactly } from "../../base/schema.ts";
 import { anyOf, known } from "../effects.ts";
 
-/** Ends all active faults, and cancels those that wait for a trigger. Crashed hosts stay down. */
+/**
+ * Ends all active faults, and cancels those that wait for a trigger. Crashed hosts stay down.
+ *
+ * An event that a fault has already delayed stays delayed, and the checks of liveness wait for that event.
+ */
 export interface Heal {
   readonly kind: "heal";
 }

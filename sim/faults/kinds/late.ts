@@ -13,6 +13,9 @@ const NOUNS = { close: "closed connections", dial: "the results of dials", disk:
 /**
  * A process learns `by` later that a connection has closed, a dial has ended or a disk operation is done. Its other events
  * are on time, so it may have a new connection, dial or role by then.
+ *
+ * As on a real host, a process is never told of the success of a dial that it has given up. A late result of a disk
+ * operation holds back the later results of its file and of its directory.
  */
 export interface Late {
   readonly kind: "late";

@@ -5,7 +5,12 @@ import { formatDuration } from "../fault-kind.ts";
 import { exactly, lasting, text } from "../../base/schema.ts";
 import { onLink } from "../effects.ts";
 
-/** Segments from one host to the other are lost at random. TCP sends them again, and later bytes wait for them. */
+/**
+ * Segments from one host to the other are lost at random. TCP sends them again, and later bytes wait for them.
+ *
+ * A lost segment is sent again after 200 ms. That time doubles with each further loss, and the sixth attempt always
+ * arrives. A SYN is never lost.
+ */
 export interface Lossy {
   readonly kind: "lossy";
   readonly from: string;

@@ -7,7 +7,7 @@ import { pick } from "../../base/random.ts";
 import { exactly, lasting, text } from "../../base/schema.ts";
 import { known } from "../effects.ts";
 
-/** The process handles no events, but its kernel still accepts connections and bytes. */
+/** The process handles its events later, in order. Its kernel still accepts connections and bytes meanwhile. */
 export interface Pause {
   readonly kind: "pause";
   readonly host: string;

@@ -27,7 +27,12 @@ const GROUPS: Readonly<Record<RemoveFiles["files"], Group>> = {
 };
 const REMOVABLE = Object.keys(GROUPS) as readonly RemoveFiles["files"][];
 
-/** Another process, such as a cleaner, removes files of a server that goes on running. `loseFiles` kills it first. */
+/**
+ * Another process, such as a cleaner, removes files of a server that goes on running. `loseFiles` kills it first.
+ *
+ * It has no effect on a server that is still starting. A simulated server checks its files only once this fault has
+ * been injected. `explore` removes files in one seed of eight, and in every seed if `--only` names the fault.
+ */
 export interface RemoveFiles {
   readonly kind: "removeFiles";
   readonly host: string;

@@ -3,6 +3,14 @@
  * crash can fall between any two. Operations on one file keep their order; those on different files do not. As in
  * POSIX, a file's name becomes durable separately from its content. Only latencies are random; faults come from
  * {@link Disk.fail} and {@link Disk.fill}.
+ *
+ * - A file's fsync makes its bytes and truncations durable. A directory's makes creations, renames and removals
+ *   durable.
+ * - A rename survives a power loss whole or not at all. Between two directories, an fsync of either makes it durable.
+ * - If an fsync fails, a power loss can still take the data that it covered, even after a later fsync has succeeded.
+ * - After an append has failed, nothing more is appended to that file until the server has seen the error.
+ * - A crash can fall before an operation, after it, or before its completion is reported.
+ * - Preallocation writes zeros, and reads are never short.
  */
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";

@@ -2,7 +2,7 @@
  * A hash of every event and effect, so that two runs can be compared, and an optional transcript. The transcript is off
  * by default, because formatting costs more than the simulation.
  *
- * A line has fixed columns (docs/simulator/replay.md explains them):
+ * A line has fixed columns (docs/reference/formats.md explains them):
  *
  *     event     seconds  host      happened      with what                        | asked for
  *        17    0.001542  server    received      conn 1 from client: 44 bytes     | append log/version-2/log.1 64 bytes

@@ -2,6 +2,8 @@
  * Simulated TCP: ordered byte streams, segmented anywhere, with a window. This file owns listeners, reachability and
  * latency; a `Side` is one end of a connection. Only latencies and segment sizes are random. Faults come from callers
  * of {@link Network.cut} and {@link Network.block}.
+ *
+ * Blocked bytes are delivered later. A slow link keeps its order, and the faults on one link add up.
  */
 import type { Address, ConnId, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";

@@ -20,17 +20,7 @@ test("every invariant id that a checker reports is in the table of invariants, a
   expect(INVARIANTS.map(({ id }) => id).filter((id) => !violations.has(id))).toEqual([]);
 });
 
-const read = (page: string): string => readFileSync(`${SIM}../docs/${page}`, "utf8").replace(/ +/g, " ");
-
-test("the docs describe every invariant in the same words as violation reports", () => {
-  const pages = read("reference/invariants.md") + read("internals/invariants.md");
-  for (const { id, name, holds } of INVARIANTS) expect(pages).toContain(`| ${id} | ${name} | ${holds} |`);
-});
-
-test("the manual names every invariant, since the package has no internals", () => {
-  const page = read("reference/invariants.md");
-  const missing = INVARIANTS.filter(
-    ({ id, name }) => !page.includes(`| ${id} | ${name} |`) && !page.includes(` ${id} (${name})`),
-  );
-  expect(missing).toEqual([]);
+test("the manual describes every invariant in the same words as violation reports", () => {
+  const page = readFileSync(`${SIM}../docs/reference/invariants.md`, "utf8");
+  for (const { id, name, holds } of INVARIANTS) expect(page).toContain(`| ${id} | ${name} | ${holds} |`);
 });

@@ -4,18 +4,17 @@ import { Ajv } from "ajv";
 import { expect, test } from "vitest";
 import { SCENARIOS } from "../../../scenarios/catalogue.ts";
 import { drawScenario, FAULT_KINDS, readScenario, writeScenario } from "../../../sim/index.ts";
+import { DESCRIPTIONS } from "../../../sim/scenario/descriptions.ts";
 
 const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8");
 const isValid = new Ajv({ strictTuples: false }).compile(JSON.parse(read("dist/scenario.schema.json")));
 
 test("the JSON Schema accepts the catalogue, generated scenarios, manual examples and old failure files", () => {
+  const prose = [read("docs/simulator/scenarios.md"), ...DESCRIPTIONS.values()].join("\n");
   const files = [
     ...SCENARIOS.map(({ scenario }) => writeScenario(scenario)),
     ...Array.from({ length: 50 }, (_, seed) => writeScenario(drawScenario(seed))),
-    ...Array.from(
-      (read("docs/simulator/scenarios.md") + read("docs/reference/scenario-file.md")).matchAll(/```json\n([^`]*)```/g),
-      ([, json]) => json!,
-    ),
+    ...Array.from(prose.matchAll(/```json\n([^`]*)```/g), ([, json]) => json!),
     JSON.stringify({ clients: [{}], faults: FAULT_KINDS.map(({ example }) => ({ when: { at: 1 }, fault: example })) }),
     read("test/compat/fixtures/0.1.0-2026-12-25/failed-campaign/commit-without-quorum-seed-1.json"),
   ];
