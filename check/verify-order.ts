@@ -1,6 +1,9 @@
 /**
  * Checks linearizability against the order that the system itself claims, such as its zxids. That takes a sort and two
  * passes, cheap enough for every simulated run. It searches only where unanswered operations could explain the results.
+ *
+ * Apart from that search it shares only the model with `findOrder`, so the two can check each other: `npm run campaign
+ * -- agreement` compares their verdicts on 100,000 random histories.
  */
 import type { SearchLimits } from "./find-order.ts";
 import { findOrder } from "./find-order.ts";
