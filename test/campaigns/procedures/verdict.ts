@@ -1,4 +1,13 @@
-/** The outcomes of a row, their order, and when ours is worse than Apache's. */
+/**
+ * The outcomes of a row, their order, and when ours is worse than Apache's.
+ *
+ * Two kinds of wait may be worse than Apache's outcome: a quorum that has lost its data waits, and a member stays
+ * `apart` where Apache's is `apart` only until the next election. The campaign then runs the command that `vivarium
+ * status` states for keeping the current data, whose outcome must be no worse than Apache's last one.
+ *
+ * Starting together is a race, so such a row fails only if it is worse than Apache's outcomes in all three start
+ * orders.
+ */
 import type { Counts } from "../../interop/support/deployment.ts";
 
 /** From best to worst. */

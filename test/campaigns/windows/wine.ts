@@ -1,4 +1,18 @@
-/** Node for Windows under Wine, in a prefix of its own. `.ci/windows` installs both. */
+/**
+ * Node for Windows under Wine, in a prefix of its own. `.ci/windows` installs both.
+ *
+ * The campaign works around these gaps of Wine 8:
+ *
+ * - Its cmd.exe cannot run the `.cmd` files that npm writes for a package's commands. Linux's npm installs the packages
+ *   for Windows, and the campaign writes simpler `.cmd` files. So `npm ci` itself does not run under Wine.
+ * - Its cmd.exe goes on after `&&` if a command has failed. The campaign looks for a failed build in the output.
+ * - It lacks `bcryptprimitives.dll`, which esbuild and the TypeScript compiler need. The campaign builds one that
+ *   forwards to `advapi32`.
+ * - It has no junctions, which `npx vivarium` needs in the checkout itself. The campaign runs that command only in a
+ *   project with the package.
+ * - It cannot set `TCP_KEEPALIVE`, so a real `fetch` fails. The slow tests use a real `fetch` and symbolic links, so
+ *   they do not run under Wine.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";

@@ -1,4 +1,9 @@
-/** Finds the guards of a source file, and wraps each in one of the switches of switches.ts. */
+/**
+ * Finds the guards of a source file, and wraps each in one of the switches of switches.ts.
+ *
+ * A mutated condition is still evaluated, so its side effects remain. Left out are planted bugs, assertions, `verify`
+ * methods, log calls, `facts` calls, the reports of crossed thresholds, and an `if` that contains nothing else.
+ */
 import { createHash } from "node:crypto";
 import type { CallExpression, Node } from "oxc-parser";
 import { parseSync, visitorKeys } from "oxc-parser";

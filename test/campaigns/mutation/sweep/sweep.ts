@@ -1,6 +1,18 @@
 /**
  * Runs each check (a test, a named scenario or a seed) once to record which mutations would change a value in it. Then runs
  * each mutation against those checks, until one fails: alone against the cheapest, and in groups against the others.
+ *
+ * - For every tenth scenario and seed, the recording verifies that `dist` gives the same trace hashes.
+ * - Alone, a mutation gets 100 ms of tests, and as much of scenarios and of seeds. The tests of `--more-tests` always
+ *   get it alone. If a group fails, a bisection finds the mutation, and the check must then fail with that mutation
+ *   alone.
+ * - A run that hangs or ends its process is a catch too. A failure counts only if the same run passes without the
+ *   mutation directly afterwards. A test must also fail a second time, unless it caught that mutation in an earlier
+ *   sweep.
+ * - A test that fails without a mutation or is flaky is named, and its catches are discarded. Property tests have a
+ *   fixed seed, and tests have their short size.
+ * - A change to a test or to the simulator repeats only the runs that import the changed file. A change to core repeats
+ *   all runs, and each mutation first gets the test that caught it before.
  */
 import path from "node:path";
 import { V8_FLAGS } from "../../../../cli/workers/v8-flags.ts";
