@@ -1,13 +1,13 @@
 /** `npm run docs:site`: the manual and the API reference as one static site. A broken link or anchor is an error. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import api from "./typedoc.config.mjs";
 
 const INDEX = resolve("docs/README.md");
 const KEY_PAGE = resolve("docs/reference/configuration.md");
-const FIRST_GROUP = "Start here";
+const FIRST_GROUP = "Start";
 
-/** The navigation follows the manual's index: a page belongs to the first section that links to it. */
+/** The navigation follows the manual's index, which has a section for each folder, and links every page. */
 const groups = new Map([[INDEX, FIRST_GROUP]]);
 for (const section of `${FIRST_GROUP}\n${readFileSync(INDEX, "utf8")}`.split(/^## /m)) {
   for (const [, link] of section.matchAll(/\]\(([^)#:]+\.md)/g)) {
@@ -15,10 +15,6 @@ for (const section of `${FIRST_GROUP}\n${readFileSync(INDEX, "utf8")}`.split(/^#
     if (!groups.has(page)) groups.set(page, section.split("\n")[0]);
   }
 }
-const unlisted = readdirSync("docs", { recursive: true }).filter(
-  (name) => /^(?!internals).*\.md$/.test(name) && !groups.has(resolve("docs", name)),
-);
-if (unlisted.length > 0) throw new Error(`docs/README.md has no link to ${unlisted.join(", ")}`);
 
 /** Gives each page its group and its title, so that the Markdown needs no front matter. */
 function manual(app) {

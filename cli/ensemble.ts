@@ -3,6 +3,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { Option } from "commander";
 import type { Command } from "commander";
+import { linkTo } from "../core/base/manual.ts";
 import { claimDirectory, prepareDirectory, releaseDirectory } from "../net/directories.ts";
 import { standardOutput } from "../net/logger.ts";
 import { killCommand } from "../net/platform.ts";
@@ -35,7 +36,7 @@ export function register(command: Command): void {
     .option("--restart", "restart a server that exits")
     .option(
       "--control [port]",
-      "run behind the fault proxy, with the HTTP API of docs/testing/chaos.md",
+      `run behind the fault proxy, with the HTTP API of ${linkTo("controlApi")}`,
       whole(0, 65_535),
     )
     .option("--set <key=value>", "a line for every server's zoo.cfg; can be repeated", configLines("tickTime=500"), [])

@@ -4,6 +4,7 @@ import net from "node:net";
 import path from "node:path";
 import tls from "node:tls";
 import type { Command } from "commander";
+import { cite } from "../core/base/manual.ts";
 import { printable } from "../core/base/printable.ts";
 import { isZooKeeperError } from "../core/client/errors.ts";
 import { parseConnectString } from "../core/client/hosts.ts";
@@ -34,8 +35,8 @@ If they name no key store, ssl.client.keyStore in zoo.cfg is used, and by defaul
 For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for the shell.
 
 Exit code: 0 if the server serves, otherwise 1. If a member does not serve, standard error has the reason,
-a command that helps, and the name of the wait in docs/procedures.md. So it does if members have the data of
-two ensembles, or if a single server refuses writes. It also names each port that a member has yet to bind,
+a command that helps, and the name of the reason in ${cite("notServing")}. So it does if members have the data of
+two ensembles, or if a standalone server refuses writes. It also names each port that a member has yet to bind,
 and recent refusals between members.`;
 
 interface Target {

@@ -13,41 +13,41 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No server is the leader, or the single server does not serve
-          runbook: docs/procedures.md#waits
+          runbook: docs/runbooks/not-serving.md
       - alert: ZooKeeperFollowerMissing
         expr: synced_followers{job="zookeeper"} < quorum_size - 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A voting member is not in sync with the leader
-          runbook: docs/procedures.md#waits
+          runbook: docs/runbooks/not-serving.md
       - alert: ZooKeeperMemberWaits
         expr: waiting{job="zookeeper"} > 0
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not serve; vivarium status says why"
-          runbook: docs/procedures.md#waits
+          runbook: docs/runbooks/not-serving.md
       - alert: ZooKeeperTwoEnsembles
         expr: two_ensembles{job="zookeeper"} > 0
         labels: { severity: critical }
         annotations:
           summary: Clients may be using an empty tree while a member has the data; see vivarium status
-          runbook: docs/procedures.md#choose-between-two-ensembles
+          runbook: docs/runbooks/two-ensembles.md
       - alert: ZooKeeperRepair
         # A repair begins at a start, so the counter never shows an increase.
         expr: repairs_started{job="zookeeper"} > 0 unless repairs_started offset 1h > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has lost data, and needs or has had a repair"
-          runbook: docs/repair.md#repair-from-the-leader
+          runbook: docs/runbooks/damaged-data.md#repair-from-the-leader
       - alert: ZooKeeperRepairUnfinished
         expr: repairs_started{job="zookeeper"} > repairs_finished
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not vote until it is repaired"
-          runbook: docs/procedures.md#waits
+          runbook: docs/runbooks/not-serving.md
       - alert: ZooKeeperFilesLost
         # A loss before the first scrape shows no increase.
         expr: >
@@ -56,60 +56,60 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Another process has changed files that {{ $labels.instance }} needs for a restart"
-          runbook: docs/repair.md#files-that-change-under-a-running-server
+          runbook: docs/runbooks/removed-files.md
       - alert: ZooKeeperFilesIncomplete
         expr: files_incomplete{job="zookeeper"} > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} takes no writes, and may have data only in its memory; do not restart it yet"
-          runbook: docs/repair.md#files-that-change-under-a-running-server
+          runbook: docs/runbooks/removed-files.md
       - alert: ZooKeeperHistorySetAside
         expr: histories_set_aside{job="zookeeper"} > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} had data that the ensemble lacks; see vivarium data kept"
-          runbook: docs/procedures.md#serve-data-that-was-set-aside
+          runbook: docs/runbooks/kept-files.md
       - alert: ZooKeeperFilesKept
         # Ordinary after a fail-over under load. After a quorum went back to older volumes, these are the lost writes.
         expr: delta(kept_files_bytes{job="zookeeper"}[1h]) > 0
         labels: { severity: info }
         annotations:
           summary: "{{ $labels.instance }} has kept transactions; see vivarium data kept"
-          runbook: docs/repair.md#kept-files
+          runbook: docs/runbooks/kept-files.md#kinds-of-kept-files
       - alert: ZooKeeperKeptFilesLarge
         expr: kept_files_bytes{job="zookeeper"} > 2 ^ 30
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} keeps {{ $value | humanize1024 }}B; see vivarium data kept"
-          runbook: docs/repair.md#kept-files
+          runbook: docs/runbooks/kept-files.md#kinds-of-kept-files
       - alert: ZooKeeperSlowFsync
         expr: fsynctime{job="zookeeper", quantile="0.99"} > 100
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "fsync takes {{ $value }} ms on {{ $labels.instance }}"
-          runbook: docs/operate/monitoring.md#finding-what-is-slow
+          runbook: docs/runbooks/slow-requests.md
       - alert: ZooKeeperDigestMismatch
         expr: digest_mismatches_count{job="zookeeper"} > 0
         labels: { severity: critical }
         annotations:
           summary: "The tree of {{ $labels.instance }} differs from the leader's"
-          runbook: docs/repair.md#a-digest-mismatch
+          runbook: docs/runbooks/damaged-data.md#a-digest-mismatch
       - alert: ZooKeeperSequenceCounterHigh
         expr: sequence_counter_max{job="zookeeper"} >= 2 ^ 30
         labels: { severity: warning }
         annotations:
           summary: "A sequence counter is running out; the log of {{ $labels.instance }} names its node"
-          runbook: docs/operate/monitoring.md#sequence-counters
+          runbook: docs/runbooks/resources.md#sequence-counters
       - alert: ZooKeeperServerDown
         expr: up{job="zookeeper"} == 0
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer; if it has exited, its last message says why"
-          runbook: docs/start/first-ensemble.md#logs-signals-and-exit-codes
+          runbook: docs/operate/monitoring.md#logs-signals-and-exit-codes
       - alert: ZooKeeperDiskLow
         # A trend needs an hour of values, or the first log of a new server would look like one.
         expr: >-
@@ -121,7 +121,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A volume of {{ $labels.instance }} is running out of space"
-          runbook: docs/repair.md#a-full-disk
+          runbook: docs/runbooks/resources.md#a-full-disk
       - alert: ZooKeeperDiskFull
         expr: >-
           log_volume_free_bytes{job="zookeeper"} < 2 ^ 20
@@ -130,28 +130,28 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A volume of {{ $labels.instance }} is full"
-          runbook: docs/repair.md#a-full-disk
+          runbook: docs/runbooks/resources.md#a-full-disk
       - alert: ZooKeeperMemoryLow
         expr: memory_used_bytes{job="zookeeper"} + tree_copy_bytes > 0.8 * memory_limit_bytes
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is running out of memory, and may have no room for a backup"
-          runbook: docs/operate/monitoring.md#memory
+          runbook: docs/runbooks/resources.md#memory
       - alert: ZooKeeperHeapLow
         expr: heap_used_bytes{job="zookeeper"} > 0.6 * heap_limit_bytes
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The JavaScript heap of {{ $labels.instance }} is running out"
-          runbook: docs/operate/monitoring.md#memory
+          runbook: docs/runbooks/resources.md#memory
       - alert: ZooKeeperDescriptorsLow
         expr: open_file_descriptor_count{job="zookeeper"} > 0.6 * (max_file_descriptor_count > 0)
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is running out of file descriptors"
-          runbook: docs/operate/monitoring.md#file-descriptors
+          runbook: docs/runbooks/resources.md#file-descriptors
       - alert: ZooKeeperCertificateExpires
         expr: certificates_expiring{job="zookeeper"} > 0
         labels: { severity: warning }
@@ -163,4 +163,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has used half of the epochs"
-          runbook: docs/operate/monitoring.md#epochs
+          runbook: docs/runbooks/resources.md#epochs

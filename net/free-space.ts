@@ -1,6 +1,7 @@
 /** The free space on a server's volumes, and what a message says when there is none. */
 import { statfs } from "node:fs/promises";
 import path from "node:path";
+import { cite } from "../core/base/manual.ts";
 import type { ServerDescription } from "../core/config.ts";
 import { backgroundGauge } from "./background-gauge.ts";
 import { inTurn } from "./host/in-turn.ts";
@@ -12,7 +13,7 @@ export interface Space {
   readonly hasInodes: boolean;
 }
 
-export const FULL_DISK_PROCEDURE = 'follow "A full disk" in docs/repair.md';
+export const FULL_DISK_PROCEDURE: string = `follow ${cite("fullDisk")}`;
 const MEASURE_INTERVAL_MS = 1000;
 
 /** Rejects if the file system states no size. */

@@ -1,4 +1,4 @@
-/** Scenarios in which an operator changes data directories and configurations (docs/procedures.md). */
+/** Scenarios in which an operator changes data directories and configurations (docs/runbooks). */
 import type { ProcedureStep } from "../sim/scenario/procedure.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";

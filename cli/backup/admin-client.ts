@@ -3,6 +3,7 @@ import fs from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import type tls from "node:tls";
+import { cite } from "../../core/base/manual.ts";
 import { printable } from "../../core/base/printable.ts";
 import type { SocketObserver } from "../../net/client-dialling.ts";
 import { ON_SOCKET } from "../../net/client-dialling.ts";
@@ -38,7 +39,7 @@ type TlsOptions = tls.ConnectionOptions & SocketObserver;
 const REPLY_BYTES_MAX = 1024 * 1024;
 const TIMEOUT_SECONDS_MAX = 86_400;
 const SERVER_FORMS = "write the AdminServer's HOST:PORT, a URL such as https://HOST:PORT, or the server's zoo.cfg";
-const ACCESS = 'give USER:PASSWORD in VIVARIUM_AUTH or with --auth-file; see "Access" in docs/operate/backup.md';
+const ACCESS = `give USER:PASSWORD in VIVARIUM_AUTH or with --auth-file; see ${cite("backupAccess")}`;
 /** Apache's replies have a status and no text. */
 const HINTS: Readonly<Record<number, string>> = {
   401: `${ACCESS}. A certificate counts only if the server's ssl.trustStore trusts it`,

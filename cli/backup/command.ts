@@ -1,5 +1,6 @@
 /** `vivarium backup`: save, check and restore backups over the AdminServer, and seed a stopped server from one. */
 import type { Command } from "commander";
+import { cite } from "../../core/base/manual.ts";
 import { run } from "../data/arguments.ts";
 import { outliveOutput } from "../data/records.ts";
 import type { AdminOptions } from "./admin-client.ts";
@@ -16,18 +17,25 @@ Exit code: 0 done, 1 not done or the backup is damaged, 2 wrong arguments, 3 fil
 ${EXIT_OUTCOME_UNKNOWN} the outcome of a restore is unknown.`;
 
 const ADMIN_HELP = `
-The credentials are USER:PASSWORD in --auth-file, or else in the variable VIVARIUM_AUTH. Without them,
+The credentials are USER:PASSWORD, without spaces, in --auth-file or else in VIVARIUM_AUTH. Without them,
 the server checks the client certificate if there is one, and otherwise the address of this machine.
 
 For https, the zookeeper.ssl.* properties in --client-configuration or CLIENT_JVMFLAGS name the key and
-trust stores, as for the shell. With a zoo.cfg, the default is its ssl.quorum stores.
+trust stores, as for the shell. With a zoo.cfg, the default is its ssl.quorum stores, for the handshake only.
 ${EXIT_HELP}`;
+
+const SAVE_HELP = `
+It never replaces a file, and only the owner can read the backup. If it is killed, it can leave a file
+that ends in .partial, which you may delete.`;
 
 const SEED_HELP = `
 Run it as the server's user. It verifies the backup, and writes it into dataDir as one snapshot. If the
 server has files, it asks, and moves them to old.TIME. It deletes nothing.
 
-To seed an ensemble, stop and empty every member first: see docs/procedures.md.
+If it is interrupted while it moves files, it leaves seeding.unfinished in dataDir. Vivarium then refuses
+to start until you have run it again.
+
+In an ensemble, stop and empty every member first: see ${cite("offlineRestore")}.
 ${EXIT_HELP}`;
 
 const JSON_HELP = "print { ok, file, zxid, nodes, sessions, bytes, newestData, exact }";
@@ -51,6 +59,7 @@ export function register(command: Command): void {
   adminCommand("save", "download a backup from a running server, and verify it")
     .argument("<file>", "a new file, or a directory for a file that is named after the time")
     .option("--json", JSON_HELP)
+    .addHelpText("after", SAVE_HELP)
     .action((server: string, file: string, options: AdminOptions & { json?: true }) =>
       act(() => save(adminOf(server, options), file, options.json ?? false)),
     );

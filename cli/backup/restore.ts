@@ -1,6 +1,7 @@
 /** `vivarium backup restore`: says what it will replace, asks, uploads, and tells the three outcomes apart. */
 import fs from "node:fs";
 import { Readable } from "node:stream";
+import { cite } from "../../core/base/manual.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { BackupFile } from "../../net/backup/file.ts";
 import { encodeImage } from "../../net/backup/image.ts";
@@ -18,12 +19,12 @@ export const EXIT_OUTCOME_UNKNOWN = 4;
 /** A proxy may never answer `Expect: 100-continue`. */
 const CONTINUE_WAIT_MS = 5000;
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
-const SEED = '"Seed an ensemble, or put a backup in place" in docs/procedures.md';
+const SEED = cite("offlineRestore");
 
 const NOT_ON_APACHE =
   "this is Apache ZooKeeper, which restores only its memory, so a restart would bring the present data back. " +
   'For a restore that lasts, stop the clients and every member, run "vivarium backup seed" with this backup on ' +
-  'every member, and then start them. See "Restore on Apache\'s servers" in docs/operate/backup.md';
+  `every member, and then start them. See ${cite("restoreOnApache")}`;
 
 export interface RestoreOptions {
   readonly yes?: true;

@@ -1,4 +1,5 @@
 /** `vivarium backup seed`: gives a stopped server the data of a backup, and sets its own files aside. */
+import { cite } from "../../core/base/manual.ts";
 import type { Backup } from "../../net/backup/file.ts";
 import { filesIn, readBackupDirectory } from "../../net/backup/file.ts";
 import { occupiedDirectories, seed, volumesOf } from "../../net/backup/seed.ts";
@@ -52,7 +53,7 @@ export async function seedServer(file: string, source: string, options: SeedOpti
     config.ensemble === undefined
       ? "Seeded. Start the server."
       : "Seeded. Before you start this member, every other member must be stopped, and be empty or seeded with the " +
-          'same backup. "Seed an ensemble, or put a backup in place" in docs/procedures.md has the order of the starts.',
+          `same backup. Start the members in the order of ${cite("offlineRestore")}.`,
   );
   return true;
 }

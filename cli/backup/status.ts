@@ -1,4 +1,5 @@
 /** `vivarium backup status`, and the description of a backup that the other commands print too. */
+import { cite } from "../../core/base/manual.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { Backup, BackupFile } from "../../net/backup/file.ts";
@@ -48,7 +49,7 @@ export async function describe(subject: string, backup: Backup): Promise<void> {
     await say(`Warning: it lacks the ACL of ${path}, so after a seed or a restore that node admits no client.`);
   if (closed.length > 0)
     await say(
-      "Only the super user can then set such an ACL (see docs/operate/security.md). To get the real ACLs, seed from a directory that has the logs too.",
+      `Only the super user can then set such an ACL (see ${cite("superUser")}). To get the real ACLs, seed from a directory that has the logs too.`,
     );
 }
 

@@ -117,7 +117,7 @@ async function awaitOutcome(config: ServeConfig, signal: AbortSignal): Promise<s
 function describeOutcome(answer: string, copy: CopyName | undefined): string {
   const from = copy === undefined ? "the best copy among the voters that are present" : "that copy";
   if (answer === OUTCOME_DONE)
-    return `The member serves, and its ensemble ${copy !== undefined && isEmptyCopy(copy) ? "has started empty" : `goes on from ${from}`}.`;
+    return `The member serves, and its ensemble ${copy !== undefined && isEmptyCopy(copy) ? "has started empty" : `continues from ${from}`}.`;
   const prefix = [OUTCOME_PENDING, OUTCOME_OTHER].find((one) => answer.startsWith(one));
   const why =
     prefix === undefined

@@ -18,8 +18,17 @@ import { purgeFiles } from "./purge.ts";
 import type { RepairOptions } from "./repair.ts";
 import { repair } from "./repair.ts";
 
+const VERIFY_HELP = `
+It only reads, and works on Apache's files too. With a data directory instead of a zoo.cfg, it
+assumes forceSync=yes and the other defaults. If there are no logs, as in a backup of only a
+snapshot, name the same directory again in --log-dir.
+
+Exit code 1: a file is damaged, startup would fail, or startup would drop writes that may have been
+acknowledged. The last case happens with forceSync=no, or after a power loss if nothing shows that
+the logs were synced. "dropped" then counts those writes, and "backup seed" refuses the files.`;
+
 const REPAIR_HELP = `
-A single server gives up the damaged part of its history and everything after it.
+A standalone server gives up the damaged part of its history and everything after it.
 A member of an ensemble is marked for a repair from the leader, which loses nothing.
 
 If too many members are damaged or empty to elect a leader, start them all and see
@@ -33,10 +42,11 @@ showed, and the command fails if no voter that is present has it. Writes that th
 lacks are no longer served, even if they were acknowledged. No file is deleted: a member
 that has them sets them aside.
 
-Without a flag it goes on from the best copy, if there is no doubt which that is.
+Without a flag it continues from the best copy, if there is no doubt which that is.
 
 It first shows the writes in this member's logs that it gives up, and does not ask. To see
-them before you decide, run it with --dry-run beside each member.
+them before you decide, run it with --dry-run beside each member. That reads past damage, and
+needs no snapshot.
 
 It then waits up to 15 s for the outcome, and prints it, or what remains to be done.
 
@@ -44,7 +54,23 @@ Exit code: 0 if the server has taken the request, or after a dry run; 1 if it ha
 
 const TIMES_HELP = `
 A zxid begins with 0x. A time is such as "14:30", "yesterday 9pm", "10 minutes ago" or
-"2025-03-01 14:30:05 UTC". Without a zone it is local.`;
+"2025-03-01 14:30:05 UTC". Without a zone it is local. A leader's clock can step back, so only
+a zxid is beyond doubt.`;
+
+const HISTORY_HELP = `${TIMES_HELP}
+
+The summary names up to six sessions for each kind of mistake. Only the audit log has a session's
+address and user. The last few writes of a log may not be committed.`;
+
+const EXPORT_HELP = `${TIMES_HELP}
+
+It leaves out /zookeeper and its quotas. If you copy a single snapshot.* file, keep its name.
+
+It replays the logs onto a snapshot, and compares the result with the digest that the leader logged.
+A backup that Apache made under load mixes several states, and needs --inexact. After a server was
+seeded with such a backup, its exports count as exact, but still lack what the backup lacked.
+
+Exit code 1: the files do not prove that state, or the path did not exist.`;
 
 const KEPT_HELP = `
 damaged:   the files before a repair, or the end of a log after a power loss
@@ -68,6 +94,7 @@ export function register(command: Command): void {
       .option("--log-dir <directory>", "with a data directory: its dataLogDir");
   serverCommand("verify", "check every log and snapshot, and whether they recover")
     .option("--json", "print { ok, files, recovery }")
+    .addHelpText("after", VERIFY_HELP)
     .action((server: string, options: LogDirOption & { json?: true }) =>
       run(() => verify(configOf(server, options), options.json ?? false)),
     );
@@ -90,7 +117,7 @@ export function register(command: Command): void {
     .option("--until <zxid or time>", "leave out later changes")
     .option("--data", "include node data and ACLs")
     .option("--json", "one JSON object for each line")
-    .addHelpText("after", TIMES_HELP)
+    .addHelpText("after", HISTORY_HELP)
     .action((server: string, path: string, options: HistoryOptions) => run(() => history(server, path, options)));
   command
     .command("export")
@@ -125,7 +152,7 @@ export function register(command: Command): void {
       ]),
     )
     .option("-o, --out <file>", "write a new file instead of standard output")
-    .addHelpText("after", `${TIMES_HELP}\n\nExit code 1: the files do not prove that state, or the path did not exist.`)
+    .addHelpText("after", EXPORT_HELP)
     .action((source: string, path: string, options: ExportOptions) => run(() => exportSubtree(source, path, options)));
   serverCommand("kept", "list the files that recoveries have kept, and what they hold")
     .option("--json", "print { kept }")
@@ -148,7 +175,7 @@ export function register(command: Command): void {
     .description("end the wait after a quorum has lost data, or choose between two ensembles")
     .argument("<server>", "the zoo.cfg or data directory of a running member")
     .option("--log-dir <directory>", "with a data directory: its dataLogDir")
-    .option("--copy <name>", 'go on from this copy, which "vivarium status" names')
+    .option("--copy <name>", 'continue from this copy, which "vivarium status" names')
     .addOption(new Option("--empty", "start an empty ensemble, if no voter that is present has data").conflicts("copy"))
     .option("--dry-run", "only show the writes on this member that it would give up")
     .addHelpText("after", ACCEPT_LOSS_HELP)
@@ -173,6 +200,7 @@ export function register(command: Command): void {
         }),
     );
   serverCommand("purge", "remove old snapshots, logs and kept files, also of a running server")
+    .addHelpText("after", "\nIt removes kept files only if you name a zoo.cfg.")
     .argument("[snapDir]", "as in zkCleanup.sh: the dataDir, after the dataLogDir")
     .option("-n, --count <count>", `snapshots to keep, at least ${RETAINED_MIN} (default: autopurge.snapRetainCount)`)
     .action((server: string, snapDir: string | undefined, { logDir, count }: LogDirOption & { count?: string }) =>

@@ -1,5 +1,6 @@
 /** `vivarium data export`: a subtree as it was, from a server's files or a backup. It is inexact only on request. */
 import { formatSession } from "../../core/base/ids.ts";
+import { cite } from "../../core/base/manual.ts";
 import { shellQuote } from "../../core/base/printable.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -116,7 +117,7 @@ export async function exportSubtree(source: string, given: string, options: Expo
 async function adviseImport(mistake: Mistake | undefined, out: string | undefined): Promise<void> {
   if (mistake === undefined)
     return note(
-      "  An import of this state also brings back what clients have deleted since, such as consumed jobs. To undo only one session's deletes or ACLs, see docs/runbooks/undo.md.",
+      `  An import of this state also brings back what clients have deleted since, such as consumed jobs. To undo only one session's deletes or ACLs, see ${cite("undo")}.`,
     );
   const file = out === undefined ? "FILE" : shellQuote(out.startsWith("-") ? `./${out}` : out);
   if (mistake === "aclsSetBy") await note(`  To restore these ACLs: vivarium shell import -acls ${file}`);
@@ -125,7 +126,7 @@ async function adviseImport(mistake: Mistake | undefined, out: string | undefine
     await note("  If the application uses versions as epochs, add -versions.");
   }
   await note("  Unless the server is localhost:2181, put -server HOST:PORT before import.");
-  await note("  If the nodes need a login, see docs/runbooks/undo.md#log-in.");
+  await note(`  If the nodes need a login, see ${cite("undoLogin")}.`);
 }
 
 async function findInexact(files: PastFiles, root: string): Promise<Found | string> {

@@ -1,6 +1,6 @@
 /**
  * An export is lines of JSON: a head, one line for each node with parents first, and an end. The end shows that the file
- * was not cut short. docs/runbooks/undo.md describes the fields.
+ * was not cut short. docs/reference/formats.md describes the fields.
  */
 import { isUtf8 } from "node:buffer";
 import { formatZxid } from "../../core/base/zxid.ts";

@@ -1,4 +1,5 @@
 /** Everything that an import can do about a node, and what the operator is told. decide.ts chooses the rows. */
+import { linkTo } from "../../core/base/manual.ts";
 
 /**
  * A name begins with the kind and the action that `-list` prints. The text follows the count in the preview. Rows without
@@ -67,8 +68,7 @@ export interface Reason {
   readonly message: string;
 }
 
-export const LOG_IN =
-  "The import needs a login with ADMIN and the other permissions on these nodes, or the super user: see docs/operate/security.md#acls-and-the-super-user. Log in with addauth, and repeat the import";
+export const LOG_IN: string = `The import needs a login with ADMIN and the other permissions on these nodes, or the super user: see ${linkTo("superUser")}. Log in with addauth, and repeat the import`;
 export const UNREADABLE: Reason = {
   code: "UNREADABLE",
   message: `NOAUTH: this client may not read enough to compare them. ${LOG_IN}`,

@@ -1,4 +1,9 @@
-/** Logs requests that took long, with the time in each stage, at a limited rate. Not in Apache. */
+/**
+ * Logs requests that took long, with the time in each stage, at a limited rate. Not in Apache.
+ *
+ * The time begins when the request is parsed. A line never has data or credentials. A read that waits for nothing is
+ * not logged, nor is a write that is lost with its leader. On a learner, a failed write may have no path.
+ */
 import type { Context, Facts, Millis } from "../actor.ts";
 import { formatSession } from "../base/ids.ts";
 import { printable } from "../base/printable.ts";

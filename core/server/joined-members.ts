@@ -5,6 +5,9 @@
  *
  * A directory that has epoch files and no list counts all voters of its last configuration as joined. One whose data
  * names none of the members' present addresses may be a clone, so its list counts only once it has a leader.
+ *
+ * Apache's servers keep no such set, so an empty voter that joins them is always repaired first. So is an empty server
+ * that has once started with a joined member's `myid`, even after the id is corrected.
  */
 import type { Context, FileName, Millis } from "../actor.ts";
 import { DISK_RETRY_INTERVAL } from "../limits.ts";

@@ -2,6 +2,7 @@
  * Why a member does not serve although no wait of data-loss/waits.ts applies: it is on its way to a role, or its roles
  * fail. These rows only describe, and decide nothing. The first that applies is the reason, and the last always applies.
  */
+import { cite, linkTo } from "../base/manual.ts";
 import type { StorageError } from "../storage/disk-runner.ts";
 import type { Role } from "../zab/role.ts";
 import type { Phase } from "./peer/phase.ts";
@@ -58,8 +59,8 @@ export const ROLE_WAITS: Readonly<Record<RoleWaitName, RoleWait>> = {
     kind: "failure",
     says: "has no room on its disk",
     cause: "The member was elected, but its disk is too full for the new epoch.",
-    wayOut: "[Free some space](repair.md#a-full-disk). The member tries again by itself.",
-    advice: 'Follow "A full disk" in docs/repair.md',
+    wayOut: `[Free some space](${linkTo("fullDisk")}). The member tries again by itself.`,
+    advice: `Follow ${cite("fullDisk")}`,
     command: DOCTOR,
     applies: ({ diskError }) => diskError?.code === "full",
   },

@@ -2,6 +2,9 @@
  * Takes snapshots and purges old files while requests are served (Java: SyncRequestProcessor's snapshot thread,
  * DatadirCleanupManager). One snapshot at a time: one that comes due meanwhile is skipped. A failed snapshot is logged,
  * and the next one tries again.
+ *
+ * A periodic snapshot (`snapCount`, `snapSizeLimitInKb`) is taken exactly at the end of a log, so it needs only the
+ * logs with a higher zxid. Any other may also need the log before those, and a snapshot's name does not show its kind.
  */
 import type { Context, FileName, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";

@@ -7,6 +7,7 @@
  * in memory only once it is durable (ZOOKEEPER-2307). The roles decide when to raise them.
  */
 import type { Context, DiskOp, FileName } from "../actor.ts";
+import { cite } from "../base/manual.ts";
 import { EPOCH_MAX, epochOf } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
@@ -242,9 +243,9 @@ export class Epochs {
     if (logged === accepted || temporary === accepted) return accepted;
     throw new StorageError(
       `${this.#name(CURRENT)} is unusable (${found.error}). Do not guess its number. If all other members serve and ` +
-        `have your data, follow "Empty a member" in docs/procedures.md, which moves version-2 aside in both dataDir ` +
+        `have your data, follow ${cite("emptyMember")}, which moves version-2 aside in both dataDir ` +
         `and dataLogDir. Then start this server. Otherwise this server may have the only copy of some writes: ` +
-        `follow "Repair an epoch file" in docs/repair.md`,
+        `follow ${cite("repairEpochFile")}`,
     );
   }
 

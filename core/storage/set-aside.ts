@@ -4,6 +4,7 @@
  * purge reads those directories.
  */
 import type { DirectoryName, FileName, Millis } from "../actor.ts";
+import { cite } from "../base/manual.ts";
 import type { ServerDescription } from "../config.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { anyError } from "./disk-runner.ts";
@@ -13,8 +14,7 @@ import { entriesOf } from "./listing.ts";
 
 type Volume = "data" | "log";
 
-export const HISTORY_SET_ASIDE =
-  'set aside transactions that the leader may lack; "Serve data that was set aside" in docs/procedures.md has the steps';
+export const HISTORY_SET_ASIDE: string = `set aside transactions that the leader may lack; ${cite("keptFiles")} has the steps`;
 
 export function asideDirectory(volume: Volume, time: Millis): DirectoryName {
   return `${volume}/set-aside.${time}/version-2` as DirectoryName;

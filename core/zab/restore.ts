@@ -2,6 +2,9 @@
  * A restore from a backup (the `image`), at the member that received the request. That member asks the leader to step
  * down and name it as the next leader (a "handover"). Once a quorum has accepted ("promised") its epoch, it makes the
  * restored tree that epoch's history, and Zab's synchronization copies the tree to the other members.
+ *
+ * The transfer may take longer than `initLimit` while it makes progress. A voter that is down gets the tree when it
+ * returns, so the restore is refused if that voter last ran Apache.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";

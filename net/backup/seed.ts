@@ -106,7 +106,7 @@ function putInPlace(config: ServeConfig, staged: string, onChange: () => void): 
   return moved;
 }
 
-/** As "Empty a member" in docs/procedures.md. dataDir goes first: snapshots without their logs could pass for a history. */
+/** As the runbook "Empty a member". dataDir goes first: snapshots without their logs could pass for a history. */
 function moveAside(config: ServeConfig, onChange: () => void): string[] {
   const time = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
   let name = `old.${time}`;

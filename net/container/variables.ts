@@ -1,4 +1,5 @@
 /** The environment variables of the official, Confluent's and Bitnami's ZooKeeper images, and what each means here. */
+import { cite } from "../../core/base/manual.ts";
 
 export type Image = "official" | "confluent" | "bitnami";
 
@@ -210,7 +211,7 @@ const CONFLUENT: Table = {
   ),
 };
 
-const NO_LOGINS = 'this image creates no logins or ACLs from variables; see "Logins" in docs/operate/containers.md';
+const NO_LOGINS = `this image creates no logins or ACLs from variables; see ${cite("containerLogins")}`;
 const PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 
 /** This image also has ZOO_CFG_a_b for the key `a.b`, and reads each variable X from the file that X_FILE names. */

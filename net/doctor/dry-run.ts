@@ -4,6 +4,7 @@
  */
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
+import { cite } from "../../core/base/manual.ts";
 import { PeerActor } from "../../core/server/peer/peer.ts";
 import { StandaloneActor } from "../../core/server/standalone.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
@@ -14,7 +15,7 @@ import { isLocked } from "../directories.ts";
 
 const LEAVE_RUNNING =
   ". But a server is running on this directory, and its memory may have the only copy of the data. Before you stop " +
-  'it, run "vivarium status", and read "Files that change under a running server" in docs/repair.md';
+  `it, run "vivarium status", and read ${cite("removedFiles")}`;
 
 /** Returns the recovered tree, if there is one. */
 export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTree | undefined {

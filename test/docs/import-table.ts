@@ -11,12 +11,12 @@ const [WRITTEN, JOB] = [{ hasOtherData: true }, { isSequential: true }];
 const SITUATIONS = [
   ["does not exist", node()],
   ["has other data", node(WRITTEN)],
-  ["is a [placeholder](#placeholders)", node({ ...WRITTEN, version: 0, isBlank: true })],
+  ["is a placeholder", node({ ...WRITTEN, version: 0, isBlank: true })],
   ["has another ACL", node({ hasOtherAcl: true })],
   ["has another ACL, and survived the deletion", node({ hasOtherAcl: true, isOriginal: true })],
   ["was ephemeral", node(undefined, { node: { ...NODE, mode: "ephemeral" } })],
-  ["has a lower [counter](#counters-and-versions)", (choices) => decideAdvance("counter", 1, false, choices)],
-  ["is [displaced](#reused-sequence-numbers)", node(WRITTEN, JOB)],
+  ["has a lower [counter](#sequential-nodes-and-versions)", (choices) => decideAdvance("counter", 1, false, choices)],
+  ["is [displaced](#sequential-nodes-and-versions)", node(WRITTEN, JOB)],
   ["was consumed after [an import](#repeat-an-import)", node(undefined, JOB, { state: "consumed" })],
   ["may have been consumed", node(undefined, JOB, { state: "doubtful" })],
 ];

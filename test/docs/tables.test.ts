@@ -4,13 +4,13 @@ import { expect, test } from "vitest";
 import { ZooKeeper } from "../../core/client/index.ts";
 import { COMMAND_NAMES } from "../../cli/shell/session.ts";
 import { projectFiles } from "../support/project.ts";
+import { FORMER_PAGES, formerPage } from "./former-pages.ts";
 import { PART_NAMES, partsOf, withTables } from "./tables.ts";
 import { zookeeper } from "../support/node-zookeeper-client.ts";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 
 const read = (page: string): string => readFileSync(new URL(`../../${page}`, import.meta.url), "utf8");
 const PAGES = projectFiles().filter((file) => /^docs\/.*\.md$/.test(file) && partsOf(read(file)).length > 0);
-const OTHER_CLIENTS = "## Coming from another Node client";
 const readme = read("README.md");
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8")) as {
   readonly exports: Readonly<Record<string, string>>;
@@ -18,7 +18,13 @@ const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.me
 };
 
 test.each(PAGES)("the generated tables of %s are up to date", async (page) => {
-  await expect(withTables(read(page)), `${page} is behind the code: npm run docs`).toMatchFileSnapshot(`../../${page}`);
+  await expect(withTables(read(page), page), `${page} is behind the code: npm run docs`).toMatchFileSnapshot(
+    `../../${page}`,
+  );
+});
+
+test.each(Object.keys(FORMER_PAGES))("the links of %s are up to date", async (page) => {
+  await expect(formerPage(page), `${page} is behind the topics: npm run docs`).toMatchFileSnapshot(`../../${page}`);
 });
 
 test("every generated table is used on some page", () => {
@@ -26,7 +32,7 @@ test("every generated table is used on some page", () => {
 });
 
 test("the manual names every method of the client, and none that it does not have", () => {
-  const section = read("docs/client/client.md").split(OTHER_CLIENTS)[0]!;
+  const section = read("docs/client/client.md");
   const named = new Set([...section.matchAll(/`(?:zk\.)?([a-zA-Z0-9]+)(?:\(|`)/g)].map((match) => match[1]!));
   const own = Object.getOwnPropertyNames(ZooKeeper.prototype).filter((name) => name !== "constructor");
   expect(own.filter((name) => !named.has(name))).toEqual([]);
@@ -35,7 +41,7 @@ test("the manual names every method of the client, and none that it does not hav
 });
 
 test("the section for other clients maps every method of node-zookeeper-client, to methods that exist", () => {
-  const page = read("docs/client/client.md").split(OTHER_CLIENTS)[1]!;
+  const page = read("docs/client/switching.md");
   const theirs = Object.keys(Object.getPrototypeOf(zookeeper.createClient("127.0.0.1:2181", {})));
   expect(theirs.filter((name) => !page.includes(`\`${name}(`))).toEqual(["onConnectionManagerState"]);
   const ours = [...page.matchAll(/\bzk\.(\w+)/g)].map((match) => match[1]!);
@@ -51,7 +57,7 @@ test("the manual names every entry point of the package, and none that it does n
   const entries = Object.keys(manifest.exports)
     .filter((name) => name !== "./package.json")
     .map((name) => name.replace(/^\./, "vivarium"));
-  const section = read("docs/start/install.md");
+  const section = read("docs/reference/formats.md");
   const named = [...section.matchAll(/^\| `(vivarium[^`]*)`/gm)].map((match) => match[1]);
   expect(named).toEqual(entries);
 });

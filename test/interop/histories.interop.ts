@@ -17,7 +17,6 @@ import {
   logsOf,
   metric,
   onlyDirectory,
-  PAGE,
   served,
   stop,
   stored,
@@ -45,7 +44,7 @@ async function servedByApache(dataDir: string, dataLogDir = dataDir): Promise<Co
 }
 
 /**
- * Expects that the member has set these nodes aside and logged it, and that the command in docs/procedures.md serves
+ * Expects that the member has set these nodes aside and logged it, and that the command in the runbook serves
  * them.
  */
 async function expectSetAside(site: Deployment, member: Member, counts: Counts): Promise<void> {
@@ -118,10 +117,6 @@ async function expectOfApache(site: Deployment, { apacheServes, standalone }: Me
   }
   expect(stored(old)).toEqual({ "version-2": standalone ? { old: 40 } : (apacheServes ?? { old: 40 }) });
 }
-
-test("the log message about archiving a diverged member's data names a section of docs/procedures.md", () => {
-  expect(PAGE).toContain(`\n## ${/"(.*)"/.exec(HISTORY_SET_ASIDE)![1]}\n`);
-});
 
 describe.each(LEADERS)("under a leader of %s", (leader) => {
   test.each(sample(MEETINGS))("a member with old data keeps it apart from a new ensemble's: %s", async (_, meeting) => {

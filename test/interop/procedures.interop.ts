@@ -1,5 +1,5 @@
 /**
- * The procedures of docs/procedures.md on real processes, with the page's own commands. With INTEROP_SERVER=apache the members
+ * The procedures of the runbooks on real processes, with their own commands. With INTEROP_SERVER=apache the members
  * are Apache's, and the tests assert what those do where it differs.
  */
 import { once } from "node:events";
@@ -8,7 +8,6 @@ import { createServer } from "node:net";
 import path from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { connect } from "../../net/client.ts";
-import { blocksOf } from "../docs/blocks.ts";
 import { COMMAND } from "../support/project.ts";
 import { until } from "../support/until.ts";
 import type { Backup } from "./support/deployment.ts";
@@ -18,10 +17,7 @@ import {
   filesOf,
   logsOf,
   onlyDirectory,
-  PAGE,
   RECONFIG,
-  scriptOf,
-  STEPS,
   stop,
   stored,
   TIMEOUT,
@@ -119,12 +115,6 @@ async function reconfig(
   if (step === "remove") await site.empty(member);
   await site.serve(...after);
 }
-
-test("these tests run every command block of docs/procedures.md", () => {
-  // runbooks.interop.ts fails if it leaves out a block of this section.
-  const page = PAGE.replace(/^## Turn on TLS between members\n[^]*?(?=^## )/m, "");
-  expect(blocksOf(page).map(({ text }) => text)).toEqual(STEPS.map(scriptOf));
-});
 
 describe("starting an ensemble from a backup", () => {
   test.each([["snapshot", 1], ...fullOnly(["snapshot", 3], ["directory", 1], ["directory", 3])] as const)(

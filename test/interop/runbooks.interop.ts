@@ -1,11 +1,13 @@
 /**
  * Runs every command of the runbooks as it is printed, in the state that its step describes. A test fails if one of its
- * sections has a command that it did not run, and the last test fails if a section with commands has no test.
+ * sections has a command that it did not run, or shows output that the command did not print. The last test fails if a
+ * section with commands has no test.
  */
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { linkTo, type Topic } from "../../core/base/manual.ts";
 import { fullTest, sized } from "../support/size.ts";
 import { expectLastingInEnsemble } from "../support/restarts.ts";
 import { until } from "../support/until.ts";
@@ -23,26 +25,30 @@ import {
 } from "./support/deployment.ts";
 import { Ensemble, type Member } from "./support/ensemble.ts";
 import { fourLetterWord, freePort, type Process, run, temporaryDirectory } from "./support/processes.ts";
-import { commandsOf, Section, SECTIONS } from "./support/runbooks.ts";
+import { commandsOf, isExcerpt, Section, SECTIONS } from "./support/runbooks.ts";
 import { repositoryPath, type Settings } from "./support/servers.ts";
 
-const STATUS = 'vivarium status "$CFG"';
+const STATUS = "vivarium status zoo.cfg";
 const YES = { input: "yes\n" };
 const tested = new Set<string>();
 
 function runbookTest<Key extends string>(
   declare: typeof fullTest,
   title: string,
-  names: Readonly<Record<Key, string>>,
+  names: Readonly<Record<Key, Topic>>,
   body: (sections: Record<Key, Section>) => Promise<void>,
 ): void {
-  for (const name of Object.values<string>(names)) tested.add(name);
+  for (const name of Object.values<Topic>(names)) tested.add(linkTo(name));
   declare(title, async () => {
-    const sections = Object.entries<string>(names).map(([key, name]) => [key, new Section(name)] as const);
+    const sections = Object.entries<Topic>(names).map(([key, name]) => [key, new Section(name)] as const);
     await body(Object.fromEntries(sections) as Record<Key, Section>);
     expect(
       sections.flatMap(([, section]) => section.notRun),
       "commands that no test runs",
+    ).toEqual([]);
+    expect(
+      sections.flatMap(([, section]) => section.notPrinted),
+      "output that no command printed",
     ).toEqual([]);
   });
 }
@@ -96,11 +102,11 @@ runbookTest(
   test,
   "runbooks: restart, grow, shrink and replace",
   {
-    intro: "procedures.md: Procedures",
-    restart: "procedures.md: Restart an ensemble",
-    reconfig: "procedures.md: Grow and shrink by reconfig",
-    empty: "procedures.md: Empty a member",
-    replace: "procedures.md: Replace a member",
+    intro: "runbooks",
+    restart: "membership",
+    reconfig: "reconfig",
+    empty: "emptyMember",
+    replace: "replaceMember",
   },
   async ({ intro, restart, reconfig, empty, replace }) => {
     const site = await prepare(3, RECONFIG);
@@ -110,12 +116,12 @@ runbookTest(
     await write(one, "kept", 20);
     expect(await restart.run(site, one, STATUS)).toMatch(/Mode: (leader|follower)/);
 
-    expect(await intro.run(site, joiner, "vivarium doctor zoo.cfg")).toContain("Check passed");
-    const server = intro.start(site, joiner, "vivarium serve zoo.cfg");
+    expect(await reconfig.run(site, joiner, "vivarium doctor zoo.cfg")).toContain("Check passed");
+    const server = reconfig.start(site, joiner, "vivarium serve zoo.cfg");
     await awaitServer(server, joiner.clientPort);
     const isRewritten = (): boolean => fs.readFileSync(joiner.configFile, "utf8").includes("dynamicConfigFile");
     await until("the new member has the leader's list", isRewritten, TIMEOUT);
-    expect(await reconfig.run(site, joiner, STATUS)).toContain("Mode: follower");
+    expect(await restart.run(site, joiner, STATUS)).toContain("Mode: follower");
     const variables = { SERVERS: `127.0.0.1:${one.clientPort}` };
     await reconfig.run(site, joiner, 0, { variables });
     expect(await reconfig.run(site, joiner, 2, { variables })).toContain(Ensemble.lineOf(joiner));
@@ -136,45 +142,39 @@ runbookTest(
   },
 );
 
-runbookTest(
-  fullTest,
-  "runbooks: turn on TLS between members",
-  { tls: "procedures.md: Turn on TLS between members" },
-  async ({ tls }) => {
-    const site = await running(3);
-    const [KEYS, CA] = ["server.pem", "ca.pem"].map((name) => repositoryPath("test/net/certificates", name));
-    const written = { kept: 20 };
-    for (const step of [0, 1, 2]) {
-      for (const member of site.members) {
-        const others = site.members.filter((each) => each !== member);
-        await member.stop();
-        await site.serve(...others);
-        const label = `during${"abc"[step]}${"xyz"[member.id - 1]}`;
-        await write(others[0], label, (written[label] = 1));
-        await tls.run(site, member, step, { variables: { KEYS, CA } });
-        await site.serve(...site.members);
-      }
+runbookTest(fullTest, "runbooks: turn on TLS between members", { tls: "quorumTls" }, async ({ tls }) => {
+  const site = await running(3);
+  const [KEYS, CA] = ["server.pem", "ca.pem"].map((name) => repositoryPath("test/net/certificates", name));
+  const written = { kept: 20 };
+  for (const step of [0, 1, 2]) {
+    for (const member of site.members) {
+      const others = site.members.filter((each) => each !== member);
+      await member.stop();
+      await site.serve(...others);
+      const label = `during${"abc"[step]}${"xyz"[member.id - 1]}`;
+      await write(others[0], label, (written[label] = 1));
+      await tls.run(site, member, step, { variables: { KEYS, CA } });
+      await site.serve(...site.members);
     }
-    await site.expectServed(site.members, written);
+  }
+  await site.expectServed(site.members, written);
 
-    const [plain, other] = site.members;
-    await plain.stop();
-    site.configure(plain, site.members);
-    plain.launch();
-    await awaitWait(other, /it does not use TLS/);
-    await awaitWait(plain, /^Waiting: .*sslQuorum/m);
-  },
-);
+  const [plain, other] = site.members;
+  await plain.stop();
+  site.configure(plain, site.members);
+  plain.launch();
+  await awaitWait(other, /it does not use TLS/);
+  await awaitWait(plain, /^Waiting: .*sslQuorum/m);
+});
 
 runbookTest(
   fullTest,
   "runbooks: repair a member's log and its epoch file",
   {
-    repair: "repair.md: Repair from the leader",
-    kept: "repair.md: Kept files",
-    epoch: "repair.md: Repair an epoch file",
+    repair: "repairFromLeader",
+    epoch: "repairEpochFile",
   },
-  async ({ repair, kept, epoch }) => {
+  async ({ repair, epoch }) => {
     const site = await running(3, { autoRepair: false });
     const [one, two, three] = site.members;
     await one.stop();
@@ -183,7 +183,7 @@ runbookTest(
     await repair.run(site, one, "vivarium data repair zoo.cfg", YES);
     await site.serve(...site.members);
     expect(await repair.run(site, one, "vivarium status zoo.cfg")).toContain("Mode: follower");
-    expect(await kept.run(site, one, "vivarium data kept zoo.cfg")).toContain("damaged-");
+    expect(await new Section("keptFiles").run(site, one, "vivarium data kept zoo.cfg")).toContain("damaged-");
 
     await one.stop();
     fs.writeFileSync(path.join(filesOf(one).FROM_DATA, "acceptedEpoch"), "?");
@@ -200,25 +200,25 @@ runbookTest(
   test,
   "runbooks: recover from a lost quorum",
   {
-    gone: "procedures.md: If the lost voters' addresses are gone too",
-    waits: "procedures.md: Waits",
-    recover: "procedures.md: Recover from a lost quorum",
-    automatic: "procedures.md: Without an operator",
+    gone: "lostAddresses",
+    waits: "notServing",
+    recover: "lostQuorum",
+    automatic: "automaticRecovery",
   },
   async ({ gone, waits, recover, automatic }) => {
     const site = await running(3);
     const [one, two, three] = site.members;
     await one.stop();
     await site.replaceVolumes(two, three);
-    expect(await gone.run(site, one, 'vivarium data verify "$CFG"')).toContain("Recovery succeeds: 24 nodes");
+    expect(await gone.run(site, one, "vivarium data verify zoo.cfg")).toContain("Recovery succeeds: 24 nodes");
     await site.start(one);
     await awaitWait(one, /not a quorum/);
     expect(await waits.run(site, one, STATUS, { code: 1 })).toContain("The remaining voters are not a quorum");
     await site.start(two);
     await awaitWait(two, /^Command: .* --copy/m);
     const COPY = /^Command: .* --copy (\S+)/m.exec(await recover.run(site, two, STATUS, { code: 1 }))![1]!;
-    expect(await recover.run(site, one, 0, { variables: { COPY } })).toContain("this is a dry run");
-    expect(await recover.run(site, two, 1, { variables: { COPY } })).toContain("The member has taken the request");
+    expect(await recover.run(site, one, 1, { variables: { COPY } })).toContain("this is a dry run");
+    expect(await recover.run(site, two, 2, { variables: { COPY } })).toContain("The member has taken the request");
     await site.expectServed([one, two], { kept: 20 });
 
     await one.stop();
@@ -236,11 +236,12 @@ runbookTest(
   fullTest,
   "runbooks: choose between two ensembles, and read the other's data",
   {
-    choose: "procedures.md: Choose between two ensembles",
-    look: "procedures.md: Look at the data of a member that waits",
-    aside: "procedures.md: Serve data that was set aside",
+    choose: "twoEnsembles",
+    look: "browseMember",
+    aside: "keptFiles",
+    browsing: "browseCopy",
   },
-  async ({ choose, look, aside }) => {
+  async ({ choose, look, aside, browsing }) => {
     const site = await running(3);
     const [old, two, three] = site.members;
     await old.stop();
@@ -253,46 +254,42 @@ runbookTest(
     const PORT = await freePort();
     const [copy, serve] = [path.join(old.directory, "aside"), 'vivarium serve --data aside --port "$PORT"'];
     /** Browses the copy, and then repairs it after damage. */
-    const browse = async (section: Section, first: string | number, variables = {}): Promise<void> => {
+    const browse = async (section: Section, first: number, variables = {}): Promise<void> => {
       const options = { variables: { PORT, ...variables } };
       let server = section.start(site, old, first, options);
       await awaitServer(server, PORT);
       const shell = 'vivarium shell -server "127.0.0.1:$PORT"';
-      expect(await section.run(site, old, shell, { ...options, input: "ls /\n" })).toContain("kept-node-019");
+      expect(await browsing.run(site, old, shell, { ...options, input: "ls /\n" })).toContain("kept-node-019");
       await server.stop();
       // The server has written a snapshot, which would make the damage harmless.
       const files = path.join(copy, "version-2");
       const snapshots = fs.readdirSync(files).filter((name) => name.startsWith("snapshot."));
       for (const name of snapshots.toSorted().slice(1)) fs.rmSync(path.join(files, name));
       damageLog(files);
-      expect(await section.run(site, old, "vivarium data repair aside", YES)).toContain("Repaired");
-      server = section.start(site, old, serve, options);
+      expect(await browsing.run(site, old, "vivarium data repair aside", YES)).toContain("Repaired");
+      server = browsing.start(site, old, serve, options);
       await awaitServer(server, PORT);
       expect(await served({ clientPort: PORT })).toEqual({ kept: 10 });
       await server.stop();
       fs.rmSync(copy, { recursive: true });
     };
-    for (const directory of Object.values(filesOf(old)) as string[]) {
-      for (const name of fs.readdirSync(directory).filter((each) => /^(snapshot|log)\./.test(each)))
-        fs.cpSync(path.join(directory, name), path.join(copy, "version-2", name));
-    }
-    await browse(look, serve);
+    await browse(look, 0);
 
     const COPY = /^Waiting: .* --copy ([\w:]+)/m.exec(await choose.run(site, two, STATUS))![1]!;
-    const accept = 'vivarium data accept-loss "$CFG" --copy "$COPY"';
+    const accept = 'vivarium data accept-loss zoo.cfg --copy "$COPY"';
     expect(await choose.run(site, old, `${accept} --dry-run`, { variables: { COPY } })).toContain("kept-node-000");
     expect(await choose.run(site, two, accept, { variables: { COPY } })).toContain("The member has taken the request");
     await site.expectServed(site.members, { new: 5 });
 
     const ASIDE = onlyDirectory(old, "set-aside");
-    expect(await aside.run(site, old, 'vivarium data kept "$CFG"')).toContain(ASIDE);
+    expect(await aside.run(site, old, "vivarium data kept zoo.cfg")).toContain(ASIDE);
     const logs = filesOf(old, ASIDE).FROM_LOGS;
     const FILE = path.join(
       logs,
       fs.readdirSync(logs).find((name) => name.startsWith("log."))!,
     );
     expect(await aside.run(site, old, 'vivarium data print --data "$FILE"', { variables: { FILE } })).toContain("kept");
-    await browse(aside, 0, { ASIDE });
+    await browse(aside, 2, { ASIDE });
   },
 );
 
@@ -300,28 +297,30 @@ runbookTest(
   fullTest,
   "runbooks: save, restore, copy, seed and repair a single server",
   {
-    save: "operate/backup.md: Save a backup",
-    restore: "operate/backup.md: Restore a backup",
-    copy: "operate/backup.md: Copy the files of a running server",
-    seed: "procedures.md: Seed an ensemble, or put a backup in place",
-    repair: "repair.md: Repair a single server",
-    tools: "repair.md: `vivarium data`",
+    save: "saveBackup",
+    restore: "restoreBackup",
+    copy: "copyFiles",
+    access: "backupAccess",
+    seed: "offlineRestore",
+    repair: "repairStandalone",
+    tools: "damagedData",
   },
-  async ({ save, restore, copy, seed, repair, tools }) => {
+  async ({ save, restore, copy, access, seed, repair, tools }) => {
     const port = await freePort();
     const admin = { "admin.enableServer": true, "admin.serverAddress": "127.0.0.1", "admin.serverPort": port };
     const site = await running(1, admin);
     const [only] = site.members;
-    const variables = { SERVER: `127.0.0.1:${port}`, BACKUP: "backup", VIVARIUM_AUTH: "super:adm" };
-    expect(await save.run(site, only, 0, { variables })).toContain("Saved backup: 24 nodes");
+    const variables = { SERVER: `127.0.0.1:${port}`, BACKUP: "monday.backup", VIVARIUM_AUTH: "super:adm" };
+    expect(await save.run(site, only, 0, { variables })).toContain("Saved monday.backup: 24 nodes");
     expect(await save.run(site, only, 'vivarium backup status "$BACKUP"', { variables })).toContain("is intact");
+    expect(await access.run(site, only, "vivarium backup save --help")).toContain("VIVARIUM_AUTH");
     await write(only, "later", 5);
     await copy.run(site, only, 0);
 
     await only.stop();
     damageLog(filesOf(only).FROM_LOGS);
     await expectExit(only, 3, 'Run "vivarium data repair"');
-    expect(await tools.run(site, only, "vivarium data --help")).toContain("repair");
+    expect(await tools.run(site, only, 0, { code: 1 })).toContain("Recovery fails");
     expect(await repair.run(site, only, "vivarium data repair zoo.cfg", YES)).toContain("Repaired");
     await site.serve(only);
     await site.expectServed([only], { kept: 10 });
@@ -344,14 +343,14 @@ runbookTest(
 runbookTest(
   fullTest,
   "runbooks: a single server keeps the data in its memory after its files were replaced",
-  { steps: "repair.md: If the server cannot repair its files" },
+  { steps: "unrepairedFiles" },
   async ({ steps }) => {
     const site = await running(1);
     const [only] = site.members;
     const status = () => steps.run(site, only, "vivarium status zoo.cfg");
     fs.writeFileSync(`${filesOf(only).FROM_DATA}/snapshot.ffff`, "another history");
     await expect.poll(status, { timeout: 60_000 }).toContain("snapshot.ffff has appeared");
-    await steps.run(site, only, 0);
+    await steps.run(site, only, 1);
     await expect.poll(status, { timeout: 60_000 }).not.toContain("Waiting");
     expect(await steps.run(site, only, "vivarium data verify zoo.cfg")).toContain("Recovery succeeds");
     await only.stop();
@@ -375,7 +374,7 @@ for (const size of [1, 3]) {
   runbookTest(
     fullTest,
     `runbooks: ${size === 1 ? "a single server" : "a member"} whose only log has filled a volume that cannot grow`,
-    { full: "repair.md: A full disk", compact: "repair.md: If the volume cannot grow" },
+    { full: "fullDisk", compact: "fixedVolume" },
     async ({ full, compact }) => {
       const site = await prepare(size);
       const [member, two, three] = site.members;
@@ -428,7 +427,7 @@ ZOO_DATA_DIR=$DATA ZOO_DATA_LOG_DIR=$LOGS TMPDIR=$PWD exec "$@"
 runbookTest(
   test,
   "runbooks: empty a member and restore a backup on Kubernetes",
-  { empty: "runbooks/kubernetes.md: Empty a member", restore: "runbooks/kubernetes.md: Restore a backup" },
+  { empty: "emptyPod", restore: "restorePods" },
   async ({ empty, restore }) => {
     const site = await running(3);
     fs.writeFileSync(path.join(site.ensemble.directory, "kubectl"), KUBECTL, { mode: 0o755 });
@@ -475,7 +474,7 @@ runbookTest(
 runbookTest(
   test,
   "runbooks: the sample zoo.cfg passes doctor, serves, and can be backed up",
-  { checklist: "operate/production.md: Production checklist", sample: "operate/production.md: Sample zoo.cfg" },
+  { checklist: "production", sample: "sampleConfig" },
   async ({ checklist, sample }) => {
     const site = await prepare(3);
     for (const member of site.members) {
@@ -496,30 +495,28 @@ runbookTest(
     expect(await checklist.run(site, site.members[0], "vivarium doctor zoo.cfg")).toContain("Check passed");
     await site.serve(...site.members);
     const variables = { SERVER: "zoo.cfg", BACKUP: "." };
-    expect(
-      await new Section("operate/backup.md: Save a backup").run(site, site.members[0], 0, { variables }),
-    ).toContain("Saved");
+    expect(await new Section("saveBackup").run(site, site.members[0], 0, { variables })).toContain("Saved");
   },
 );
 
 runbookTest(
   fullTest,
-  "runbooks: undo a deleteall and a setAcl -R",
+  "runbooks: undo a deleteall, a setAcl -R and a set",
   {
-    deleted: "runbooks/undo.md: Bring back deleted nodes",
-    acl: "runbooks/undo.md: Undo a wrong ACL",
-    history: "runbooks/undo.md: The history of a path",
-    subtree: "runbooks/undo.md: A subtree as it was",
-    login: "runbooks/undo.md: Log in",
+    deleted: "undoDelete",
+    acl: "undoAcl",
+    history: "undoSet",
+    login: "undoLogin",
   },
-  async ({ deleted, acl, history, subtree, login }) => {
+  async ({ deleted, acl, history, login }) => {
     const site = await running(1);
     const [member] = site.members;
     const SERVERS = `127.0.0.1:${member.clientPort}`;
     const enqueue = (job: string) =>
       withClient(member, (zk) => zk.create("/app/n-", job, { mode: "persistent_sequential" }));
-    const changes = () => history.run(site, member, 'vivarium data history "$CFG" /app');
-    const exported = () => subtree.run(site, member, 'vivarium data export "$CFG" /app');
+    const changes = () => history.run(site, member, "vivarium data history zoo.cfg /app");
+    const exported = () =>
+      run("vivarium", ["data", "export", "zoo.cfg", "/app"], site.shellOf(member, {})).then(({ output }) => output);
     // Without a terminal, an import only previews. Its advice is to repeat it with -y.
     const confirm = async (block: string) => {
       const command = /vivarium shell.*/.exec(block)![0].replace(" import ", " import -y ");
@@ -548,6 +545,14 @@ runbookTest(
     expect(await acl.run(site, member, 0, { variables, code: 1 })).toContain("1 with another ACL");
     await login.run(site, member, 0, { variables: { SERVERS, LOGIN: "app:secret" } });
     expect(await exported()).not.toMatch(/"dra"|"second"/);
+
+    await withClient(member, (zk) => zk.setData("/app/n-0000000000", "wrong"));
+    const [, ZXID] = /setData path=\/app\/n-0+ zxid=(\S+)/.exec(await changes())!;
+    await history.run(site, member, 0, { variables: { SERVERS, ZXID }, code: 1 });
+    expect(await exported()).not.toContain('"newer"');
+    await confirm(history.take(0));
+    expect(await exported()).toContain('"newer"');
+    expect(await history.run(site, member, "vivarium data export --help")).toContain("--inexact");
   },
 );
 
@@ -560,7 +565,7 @@ test("runbooks: the files that a single server kept before a restore are served"
     ASIDE: "before-restore.100000001",
     PORT: await freePort(),
   };
-  const server = new Section("procedures.md: Serve data that was set aside").start(site, site.members[0], 0, {
+  const server = new Section("keptFiles").start(site, site.members[0], 2, {
     variables,
   });
   await awaitServer(server, variables.PORT);
@@ -570,11 +575,19 @@ test("runbooks: the files that a single server kept before a restore are served"
 test("runbooks: commands are found in blocks and in the text, and names of commands are not", () => {
   const block = "<!-- not run: elsewhere -->\n\n```sh\n# a comment\ntrue\n```";
   const page = `# A\n\nSee \`vivarium data repair\`.\n\n## B\n\nRun \`vivarium status\nzoo.cfg\` or \`stat "$DATA"\`.\n\n${block}\n`;
-  expect([...commandsOf(page)]).toEqual([
-    ["B", { blocks: ["# a comment\ntrue"], inline: ["vivarium status zoo.cfg", 'stat "$DATA"'] }],
-  ]);
+  expect(commandsOf(page)).toMatchObject({
+    blocks: ["# a comment\ntrue"],
+    inline: ["vivarium status zoo.cfg", 'stat "$DATA"'],
+  });
+});
+
+test("runbooks: an excerpt may differ from the output in numbers and paths, but not in words or their order", () => {
+  const output = "Saved /tmp/a: 3 nodes at zxid 0x1b\nDone.";
+  expect(isExcerpt("Saved /b: 24\nnodes … Done.", output)).toBe(true);
+  expect(isExcerpt("Saved /b: 24 sessions", output)).toBe(false);
+  expect(isExcerpt("Done. … Saved", output)).toBe(false);
 });
 
 test("runbooks: every section with commands has a test", () => {
-  expect([...SECTIONS.keys()].filter((name) => !tested.has(name))).toEqual([]);
+  expect(SECTIONS.filter((name) => !tested.has(name))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** A full volume: the findings of doctor, the metrics, the last message, and the alerts' procedures. */
+/** A full volume: the findings of doctor, the metrics, the last message, and the alerts' metrics. */
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
@@ -42,15 +42,9 @@ test("last message: only a full disk adds the name of its procedure", () => {
   expect(withFullDiskAdvice(`${cause}EIO`)).toBe(`${cause}EIO`);
 });
 
-test("alerts: each links a section of the manual, and reads metrics that exist", () => {
+test("alerts: each reads metrics that exist", () => {
   const names = ["up", ...METRICS.map(({ name }) => name)];
-  for (const { alert, expr, annotations } of parse(read("deploy/alerts.yml")).groups[0].rules) {
-    const [page, anchor] = String(annotations.runbook).split("#");
-    const titles = Array.from(read(page!).matchAll(/^#+ (.*)$/gm), ([, title]) => title!.toLowerCase());
-    expect(
-      titles.map((title) => title.replaceAll(/[^\w -]/g, "").replaceAll(" ", "-")),
-      alert,
-    ).toContain(anchor);
+  for (const { alert, expr } of parse(read("deploy/alerts.yml")).groups[0].rules) {
     for (const [, name] of String(expr).matchAll(/(\w+)\{/g)) expect(names, alert).toContain(name);
   }
 });

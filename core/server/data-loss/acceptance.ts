@@ -1,4 +1,5 @@
 /** Which copy the ensemble goes on from after a loss: the one that an operator names, or `recoverFromBestCopy` finds. */
+import { cite } from "../../base/manual.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { formatZxid } from "../../base/zxid.ts";
 import type { Notification } from "../../protocol/election-messages.ts";
@@ -32,7 +33,7 @@ export function answerRequest(
   const obstacle =
     best && hasTwoSides(wait) ? (olderServerAhead(s, best) ?? apacheOfOtherSide(s, wait, best)) : undefined;
   if (named !== undefined && obstacle !== undefined)
-    return `server ${obstacle} runs Apache or a release before 0.3.0, so it takes no part in a choice, and its data may replace the copy or mix with it. Instead, follow "Empty a member" in docs/procedures.md for every member whose data you give up`;
+    return `server ${obstacle} runs Apache or a release before 0.3.0, so it takes no part in a choice, and its data may replace the copy or mix with it. Instead, follow ${cite("emptyMember")} for every member whose data you give up`;
   if (named !== undefined) return best ? named : `no voter that is present has the copy ${formatCopy(named)}`;
   const withData = all.filter(({ zxid }) => zxid > 0);
   const sides = new Set(withData.map(({ id, isOther }) => isOther === true || id === s.seededAhead));

@@ -2,6 +2,7 @@
  * Words each wait of waits.ts, with the command that helps, for the log, `vivarium status` and the web page. Any member
  * may have the only copy of the data, so no command here chooses between two histories, or gives up data that may be absent.
  */
+import { cite } from "../../base/manual.ts";
 import { shellQuote } from "../../base/printable.ts";
 import { formatZxid } from "../../base/zxid.ts";
 import { formatJavaDate } from "../../session/dump.ts";
@@ -30,10 +31,10 @@ type Advice = readonly [reason: readonly string[], command: string];
 /** Stands in a command that has to be run on another server. */
 export const ANOTHER_DATA_DIR = "DATA_DIR_OF_A_VOTER";
 /** The simulated operator reads the advice by these. */
-export const GO_ON_FROM = "To go on from";
+export const GO_ON_FROM = "To continue from";
 export const MAY_BE_AHEAD = "which may have later writes";
 const START = "vivarium serve zoo.cfg";
-const SEED = 'follow "Seed an ensemble" in docs/procedures.md with its files';
+const SEED = `follow ${cite("offlineRestore")} with its files`;
 const NO_DATA = "No voter that is present has any data";
 const WITH_LATER_WRITES = "with writes that the other voters have never had";
 const COMPARE =
@@ -112,7 +113,7 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
     accepting(facts, directories, [
       ...describeLoss(facts),
       `The best copy is that of server ${bestVoter(facts)!.id}, up to ${formatZxid(bestVoter(facts)!.zxid)}`,
-      "The command goes on from it, and gives up any later write",
+      "The command continues from it, and gives up any later write",
     ]),
   unreadable(facts, directories) {
     const kept = dataCommand(directories, "kept");
@@ -210,7 +211,7 @@ function describeLoss(facts: WaitFacts): string[] {
   return [
     ...lines,
     `Server ${observer.id} has no vote, but has data up to ${formatZxid(observer.zxid)}`,
-    `To go on from that, ${SEED}`,
+    `To continue from that, ${SEED}`,
   ];
 }
 

@@ -2,6 +2,7 @@
  * The reasons why a member does not serve, or another does not join it. The first row that applies is the reason.
  * wait-messages.ts words it for the log and `vivarium status`. The manual's table of waits is made from these rows.
  */
+import { linkTo } from "../../base/manual.ts";
 import type { Notification } from "../../protocol/election-messages.ts";
 import { QuorumConfig } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
@@ -66,7 +67,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     says: "is on server",
     cause:
       "A voter has another ensemble's data, or data that has diverged from the member's. The side with a quorum serves meanwhile.",
-    wayOut: "[Choose a side](#choose-between-two-ensembles).",
+    wayOut: `[Choose a side](${linkTo("twoEnsembles")}).`,
     applies: ({ view, apart, isServing }) => apart.some(({ id }) => isServing || view.isVoter(id)),
   },
   leaderUnknown: {
@@ -92,13 +93,13 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     says: "is below one that this server has accepted",
     cause:
       "The leader runs Apache or a release before 0.3.0, in an earlier epoch than the member's. The member's data may win the next election.",
-    wayOut: "Compare. Then [empty](#empty-a-member) the member, and start it.",
+    wayOut: `Compare. Then [empty](${linkTo("emptyMember")}) the member, and start it.`,
     applies: ({ isAhead }) => isAhead,
   },
   lostEpochs: {
     kind: "repair",
     says: "has lost its epochs",
-    cause: "A leader exists, but the member is empty or seeded, and a voter is down.",
+    cause: "A leader exists, but the member is empty or was restored offline, and a voter is down.",
     wayOut: "Start that voter, or wait for twice `initLimit`.",
     applies: (facts) => facts.hasLeader && facts.lacksPromises && absentVoters(facts).length > 0,
   },
@@ -106,8 +107,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     kind: "quorum",
     says: "Run the command on each absent voter that has its data",
     cause: "Too few voters are reachable.",
-    wayOut:
-      "Start those that are stopped. If their data is lost, [recover from the lost quorum](#recover-from-a-lost-quorum). If the reason names a voter that runs, see [members that refuse each other](#members-that-refuse-each-other).",
+    wayOut: `Start those that are stopped. If their data is lost, [recover from the lost quorum](${linkTo("lostQuorum")}). If the reason names a voter that runs, see [members that refuse each other](${linkTo("refusals")}).`,
     applies: ({ view, hasLeader, voters }) => !hasLeader && !view.current.containsQuorum(idsOf(voters)),
   },
   pendingConfig: {
@@ -121,55 +121,50 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
   seededAhead: {
     kind: "data",
     says: "that the other voters have never had",
-    cause: "One voter was seeded with later writes than the others have. No member serves.",
-    wayOut: "[Choose a side](#choose-between-two-ensembles).",
+    cause: "One voter was restored offline with later writes than the others have. No member serves.",
+    wayOut: `[Choose a side](${linkTo("twoEnsembles")}).`,
     applies: (facts) => isQuorumLost(facts) && facts.voters.some(({ id }) => id === facts.seededAhead),
   },
   chosenAbsent: {
     kind: "data",
     says: "Only if that data is gone",
     cause: "The only data on the running voters was given up for a side that is down.",
-    wayOut:
-      "Start the absent members. If their data is gone, [recover from the lost quorum](#recover-from-a-lost-quorum).",
+    wayOut: `Start the absent members. If their data is gone, [recover from the lost quorum](${linkTo("lostQuorum")}).`,
     applies: (facts) => isQuorumLost(facts) && bestVoter(facts)?.isOther === true && isAnyAbsent(facts),
   },
   bestCopy: {
     kind: "data",
     says: "The best copy is that of",
     cause: "A quorum runs, but too few of its voters have their data.",
-    wayOut: "Start the voters that have their data, or [recover from the lost quorum](#recover-from-a-lost-quorum).",
+    wayOut: `Start the voters that have their data, or [recover from the lost quorum](${linkTo("lostQuorum")}).`,
     applies: (facts) => isQuorumLost(facts) && (bestVoter(facts)?.zxid ?? 0) > 0,
   },
   unreadable: {
     kind: "data",
     says: "cannot be loaded",
-    cause: "The same, and the only data cannot be loaded.",
-    wayOut:
-      "If you have a backup, [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from it. Otherwise `accept-loss --empty` starts without data.",
+    cause: "A quorum runs, but its only data cannot be loaded.",
+    wayOut: `If you have a backup, [restore offline](${linkTo("offlineRestore")}) from it. Otherwise \`accept-loss --empty\` starts without data.`,
     applies: (facts) => isQuorumLost(facts) && unreadableMembers(facts).length > 0,
   },
   noDataYet: {
     kind: "data",
     says: "Only if no member's data is wanted",
     cause: "No running voter has data, but a member is down, or an observer has data.",
-    wayOut:
-      "Start the absent members, or [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from the observer's files.",
+    wayOut: `Start the absent members, or [restore offline](${linkTo("offlineRestore")}) from the observer's files.`,
     applies: (facts) => isQuorumLost(facts) && (isAnyAbsent(facts) || observerAhead(facts) !== undefined),
   },
   noData: {
     kind: "data",
     says: "The command starts an empty ensemble",
     cause: "Every member runs, and none has data.",
-    wayOut:
-      "If you have a backup, [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from it. Otherwise run the command that the member prints.",
+    wayOut: `If you have a backup, [restore offline](${linkTo("offlineRestore")}) from it. Otherwise run the command that the member prints.`,
     applies: isQuorumLost,
   },
   observerApart: {
     kind: "ensemble",
     says: "is on server",
     cause: "Only an observer has another ensemble's data.",
-    wayOut:
-      "If you want the observer's data, [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from its files. Otherwise [choose](#choose-between-two-ensembles) the voters' side.",
+    wayOut: `If you want the observer's data, [restore offline](${linkTo("offlineRestore")}) from its files. Otherwise [choose](${linkTo("twoEnsembles")}) the voters' side.`,
     applies: ({ apart }) => apart.length > 0,
   },
 };

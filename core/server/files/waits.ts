@@ -1,5 +1,6 @@
 /** What a server says when its storage takes no writes, or is not its own. check.ts decides; these rows only describe. */
 import type { FileName } from "../../actor.ts";
+import { cite, linkTo } from "../../base/manual.ts";
 import { printable } from "../../base/printable.ts";
 import type { ServerDescription } from "../../config.ts";
 import { displayName } from "../../storage/files.ts";
@@ -9,7 +10,7 @@ import type { WaitRow } from "../data-loss/waits.ts";
 import type { Writability } from "./writability.ts";
 
 const STATUS = "vivarium status zoo.cfg";
-const STEPS = "Follow [the steps](repair.md#files-that-change-under-a-running-server) before you stop the server.";
+const STEPS = `Follow [the steps](${linkTo("unrepairedFiles")}) before you stop the server.`;
 
 type FileWaitName = "rewritingFiles" | "foreignFiles" | "filesUnwritable" | "diskFull" | "restoreIgnored";
 
@@ -35,14 +36,14 @@ export const FILE_WAITS: Readonly<Record<FileWaitName, WaitRow>> = {
   diskFull: {
     kind: "failure",
     says: "refuses writes, because its disk is full",
-    cause: "A single server has no room for its transaction log. It still answers reads.",
-    wayOut: "[Make room](repair.md#a-full-disk). The server needs no restart.",
+    cause: "A standalone server has no room for its transaction log. It still answers reads.",
+    wayOut: `[Make room](${linkTo("fullDisk")}). The server needs no restart.`,
   },
   restoreIgnored: {
     kind: "failure",
     says: "does not serve the restored files",
     cause: "The server's whole history was removed while it ran, and other snapshots or logs have appeared since.",
-    wayOut: "[Seed from the original backup, or remove its files](repair.md#a-restore-under-a-running-server).",
+    wayOut: `Leave the server running, and [move the restored files away](${linkTo("restoreWhileRunning")}).`,
   },
 };
 
@@ -64,9 +65,9 @@ export function waitForStorage(storage: Writability, isMember: boolean): Waiting
   if (storage.writes === "delayed") return { name, kind, reason: `this server ${says}`, command: STATUS };
   const advice =
     name === "diskFull"
-      ? 'To make room, follow "A full disk" in docs/repair.md'
+      ? `To make room, follow ${cite("fullDisk")}`
       : `${isMember ? "Unless the other members serve, its" : "Its"} memory may have the only copy of some writes. ` +
-        `Before you stop it, follow "Files that change under a running server" in docs/repair.md`;
+        `Before you stop it, follow ${cite("unrepairedFiles")}`;
   return { name, kind, reason: `this server ${says}: ${printable(storage.detail)}. ${advice}`, command: STATUS };
 }
 
@@ -76,7 +77,7 @@ export function describeRestore([first]: readonly FileName[], description: Serve
   return (
     `this server ${FILE_WAITS.restoreIgnored.says}: ${printable(displayName(first, description))} has appeared after ` +
     `its whole history was removed. The directory may now mix both histories, so do not rely on a restart. To serve ` +
-    `the backup, seed from the original backup: follow "A restore under a running server" in docs/repair.md`
+    `the backup, seed from the original backup: follow ${cite("restoreWhileRunning")}`
   );
 }
 

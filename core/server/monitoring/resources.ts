@@ -3,6 +3,7 @@
  * each row's alert from its gauges. Not in Apache.
  */
 import type { Facts, Millis } from "../../actor.ts";
+import { cite, type Topic } from "../../base/manual.ts";
 import { EPOCH_MAX, epochOf } from "../../base/zxid.ts";
 import type { CertificateExpiry } from "../../config.ts";
 import type { ServerStatus } from "./monitor.ts";
@@ -17,8 +18,7 @@ export interface Resource {
   readonly warning: string;
   readonly when: string;
   readonly alert: string;
-  /** A section of the manual. */
-  readonly remedy: readonly [page: string, title: string];
+  readonly remedy: Topic;
   readonly check?: {
     readonly every: Millis;
     /** The fields of each warning that is due. */
@@ -40,7 +40,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "disk space is running out",
     when: "less than a fifth of a volume, and less than 10 GiB, is free",
     alert: "ZooKeeperDiskLow",
-    remedy: ["repair.md", "A full disk"],
+    remedy: "fullDisk",
     check: {
       every: SECOND,
       shortages: ({ config: { description } }) =>
@@ -60,7 +60,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "memory is running out",
     when: "the process and a second copy of the tree would take more than 80 % of the limit",
     alert: "ZooKeeperMemoryLow",
-    remedy: ["operate/monitoring.md", "Memory"],
+    remedy: "memory",
     check: {
       every: SECOND / 4,
       shortages(status) {
@@ -75,7 +75,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "the JavaScript heap is running out",
     when: "more than 60 % is in use",
     alert: "ZooKeeperHeapLow",
-    remedy: ["operate/monitoring.md", "Memory"],
+    remedy: "memory",
     check: {
       every: SECOND,
       shortages({ config }) {
@@ -91,7 +91,7 @@ export const RESOURCES: readonly Resource[] = [
     // Under a small limit, clients are refused from 69 % on.
     when: "more than 60 % are open",
     alert: "ZooKeeperDescriptorsLow",
-    remedy: ["operate/monitoring.md", "File descriptors"],
+    remedy: "fileDescriptors",
     check: {
       // Counting takes time in proportion to their number.
       every: MINUTE,
@@ -107,7 +107,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "a certificate expires soon, or has expired",
     when: "less than 30 days, and less than a quarter of its lifetime, are left",
     alert: "ZooKeeperCertificateExpires",
-    remedy: ["operate/security.md", "Certificates that expire"],
+    remedy: "expiringCertificates",
     check: {
       every: 10 * SECOND,
       shortages: ({ config }) =>
@@ -123,7 +123,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: SEQUENCE_WARNING,
     when: "half of a node's numbers are used",
     alert: "ZooKeeperSequenceCounterHigh",
-    remedy: ["operate/monitoring.md", "Sequence counters"],
+    remedy: "sequenceCounters",
   },
   {
     name: "epochs",
@@ -131,7 +131,7 @@ export const RESOURCES: readonly Resource[] = [
     warning: "epochs are running out",
     when: "half of the epochs are used",
     alert: "ZooKeeperEpochHigh",
-    remedy: ["operate/monitoring.md", "Epochs"],
+    remedy: "epochs",
     check: {
       every: MINUTE,
       shortages: (status) => (epochsLeft(status) < EPOCH_MAX / 2 ? [{ left: epochsLeft(status) }] : []),
@@ -164,7 +164,7 @@ export class ResourceWarnings {
       const shortages = check.shortages(status);
       this.#checkAt.set(resource, now + (shortages.length > 0 ? HOUR : check.every));
       for (const fields of shortages.slice(0, LINES_MAX))
-        facts.log("warn", warning, { ...fields, advice: `follow "${remedy[1]}" in docs/${remedy[0]}` });
+        facts.log("warn", warning, { ...fields, advice: `follow ${cite(remedy)}` });
     }
   }
 }

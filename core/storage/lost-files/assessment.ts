@@ -1,4 +1,10 @@
-/** Decides which changes by other processes matter to a restart, and whether the server may write its files again. */
+/**
+ * Decides which changes by other processes matter to a restart, and whether the server may write its files again.
+ *
+ * A restart needs the newest snapshot, the logs that continue it, and the small files in `version-2`. Copies, links, a
+ * purge, a snapshot that is replaced by the same bytes, and the removal of a lock, a boot marker or `myid` do not
+ * matter.
+ */
 import type { DirectoryName, FileEntry, FileName, InspectedFile, Inspection } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";

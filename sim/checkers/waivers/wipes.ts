@@ -1,5 +1,5 @@
 /**
- * Decides whether the other members can tell that a voter has lost its disk (docs/repair.md). They can if every quorum
+ * Decides whether the other members can tell that a voter has lost its disk. They can if every quorum
  * includes a voter whose disk lists it as joined. After such a loss, only the checks of that voter's own disk are
  * suspended. A voter stops being empty when it writes a currentEpoch (`adopted`).
  */

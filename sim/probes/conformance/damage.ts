@@ -1,5 +1,5 @@
 /**
- * A test that damages a stopped follower's files in known ways. Each has one correct outcome, which docs/repair.md
+ * A test that damages a stopped follower's files in known ways. Each has one correct outcome, which the manual
  * states. A seal is the checksum after a snapshot's section.
  */
 import type { FileName, ServerMark } from "../../../core/actor.ts";

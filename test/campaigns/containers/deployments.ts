@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { TOPICS } from "../../../core/base/manual.ts";
 import { connect } from "../../../net/client.ts";
 import { blocksOf } from "../../docs/blocks.ts";
 import { temporaryDirectory } from "../../interop/support/processes.ts";
@@ -19,7 +20,7 @@ const TIMEOUT = 60_000;
 export const IMAGE: string = readStatefulSet().container.image;
 
 export function manualsFile(): Deployment {
-  const source = "docs/operate/containers.md";
+  const source = TOPICS.containers.page;
   const block = blocksOf(readFileSync(repositoryPath(source), "utf8")).find(({ language }) => language === "yaml")!;
   return { source, services: parse(block.text, { merge: true }).services };
 }

@@ -1,4 +1,4 @@
-/** The procedures of docs/procedures.md that Apache's servers can follow too, up to the step that starts the members. */
+/** The procedures of the runbooks that Apache's servers can follow too, up to the step that starts the members. */
 import { RECONFIG, scriptOf, TIMEOUT } from "../../interop/support/deployment.ts";
 import type { Settings } from "../../interop/support/servers.ts";
 import { until } from "../../support/until.ts";

@@ -86,7 +86,7 @@ fullTest("a restart of an empty ensemble makes no choice, and the command says o
   const { code, output } = await run(offers[0][1]);
   expect([code, output]).toEqual([
     0,
-    expect.stringContaining("The member serves, and its ensemble goes on from that copy"),
+    expect.stringContaining("The member serves, and its ensemble continues from that copy"),
   ]);
   expect(await (await emptied[0].connect()).exists("/kept")).toBeTruthy();
 });
@@ -108,7 +108,7 @@ fullTest.each(
   const { code, output } = await onSite(site, "data accept-loss zoo.cfg --copy a:0x1").finally(() =>
     clearInterval(member),
   );
-  expect([code, output.includes("goes on from")]).toEqual([0, false]);
+  expect([code, output.includes("continues from")]).toEqual([0, false]);
   expect(output).toContain(printed);
 });
 

@@ -1,4 +1,5 @@
 /** The tables of the runbooks. */
+import { linkTo, TOPICS } from "../../../core/base/manual.ts";
 import { OTHERWISE, RULES } from "../../../core/server/data-loss/table.ts";
 import { RESOURCES } from "../../../core/server/monitoring/resources.ts";
 import { FILE_WAITS } from "../../../core/server/files/waits.ts";
@@ -16,21 +17,20 @@ export const RUNBOOK_PARTS = {
     ),
   waits: () =>
     table(
-      ["Name", "The reason contains", "`kind`", "Cause", "Way out"],
-      [FILE_WAITS, WAITS, ROLE_WAITS]
+      ["Name", "Kind", "The reason says", "Cause", "Remedy"],
+      [WAITS, ROLE_WAITS, FILE_WAITS]
         .flatMap((waits) => Object.entries(waits))
-        .map(([name, { says, kind, cause, wayOut }]) => [code(name), code(says), code(kind), cause, wayOut]),
+        .map(([name, { says, kind, cause, wayOut }]) => [code(name), code(kind), code(says), cause, wayOut]),
     ),
   resources: () =>
     table(
-      ["What", "Gauges", "Warning in the log", "Logged when", "Alert", "Remedy"],
-      RESOURCES.map(({ name, gauges, warning, when, alert, remedy: [page, title] }) => [
-        name,
-        gauges.map(code).join(", "),
+      ["Warning", "Logged when", "Alert", "Gauges", "Remedy"],
+      RESOURCES.map(({ gauges, warning, when, alert, remedy }) => [
         code(warning),
         when,
         code(alert),
-        `[${title}](../${page}#${title.toLowerCase().replaceAll(" ", "-")})`,
+        gauges.map(code).join(", "),
+        `[${TOPICS[remedy].section}](${linkTo(remedy)})`,
       ]),
     ),
 };

@@ -1,6 +1,6 @@
 /**
  * An operator's actions on real members: writing zoo.cfg, starting them in order, and running the commands of
- * docs/procedures.md ("the page").
+ * the runbooks.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -9,13 +9,14 @@ import type { ZooKeeper } from "../../../core/client/index.ts";
 import { ASK_WHY } from "../../../core/protocol/words.ts";
 import { connect } from "../../../net/client.ts";
 import { blocksOf } from "../../docs/blocks.ts";
+import { sectionOf } from "../../docs/pages.ts";
 import { COMMAND } from "../../support/project.ts";
 import { until } from "../../support/until.ts";
 import type { Member } from "./ensemble.ts";
 import type { Settings } from "./servers.ts";
 import { Ensemble, QUICK } from "./ensemble.ts";
 import { fourLetterWord, freePort, Process, run } from "./processes.ts";
-import { DEFAULTS, repositoryPath, type ServerKind, linesOf } from "./servers.ts";
+import { DEFAULTS, type ServerKind, linesOf } from "./servers.ts";
 
 export const TIMEOUT = 60_000;
 export const RECONFIG: Settings = { reconfigEnabled: true, standaloneEnabled: false };
@@ -28,29 +29,25 @@ export interface Backup {
   readonly FROM_LOGS: string;
 }
 
-/** A section of the page, and which of its blocks. */
+/** A topic of the manual, and which of its blocks of commands. */
 const BLOCKS = {
-  empty: ["Empty a member", 0],
-  seedFile: ["Seed an ensemble, or put a backup in place", 0],
-  copy: ["Seed an ensemble, or put a backup in place", 1],
-  writeId: ["Replace a member", 0],
-  add: ["Grow and shrink by reconfig", 0],
-  remove: ["Grow and shrink by reconfig", 1],
-  list: ["Grow and shrink by reconfig", 2],
-  previewLoss: ["Recover from a lost quorum", 0],
-  acceptLoss: ["Recover from a lost quorum", 1],
-  serveAside: ["Serve data that was set aside", 0],
+  empty: ["emptyMember", 0],
+  seedFile: ["offlineRestore", 0],
+  copy: ["offlineRestore", 1],
+  writeId: ["replaceMember", 0],
+  add: ["reconfig", 0],
+  remove: ["reconfig", 1],
+  list: ["reconfig", 2],
+  previewLoss: ["lostQuorum", 1],
+  acceptLoss: ["lostQuorum", 2],
+  serveAside: ["keptFiles", 2],
 } as const;
 type Step = keyof typeof BLOCKS;
 
-export const PAGE: string = fs.readFileSync(repositoryPath("docs/procedures.md"), "utf8");
-export const STEPS = Object.keys(BLOCKS) as Step[];
-
 export function scriptOf(step: Step): string {
-  const [title, index] = BLOCKS[step];
-  const section = PAGE.split(/^## /m).find((text) => text.startsWith(`${title}\n`));
-  const block = blocksOf(section ?? "")[index];
-  if (block === undefined) throw new Error(`docs/procedures.md has no block ${index} under "${title}"`);
+  const [topic, index] = BLOCKS[step];
+  const block = blocksOf(sectionOf(topic).text).filter(({ language }) => language === "sh")[index];
+  if (block === undefined) throw new Error(`the topic ${topic} has no block ${index}`);
   return block.text;
 }
 
@@ -107,7 +104,7 @@ export class Deployment {
     await until(`member ${member.id} listens`, () => member.listens(), TIMEOUT);
   }
 
-  /** Runs a block of the page beside `member`. */
+  /** Runs a block of a runbook beside `member`. */
   attempt(step: Step, member: Member, variables: Variables | Backup = {}): ReturnType<typeof run> {
     return run("sh", ["-uc", scriptOf(step)], this.shellOf(member, variables));
   }
@@ -119,7 +116,7 @@ export class Deployment {
     return output;
   }
 
-  /** Runs the page's commands with the copy that `member` names, or with the last one in its reason. */
+  /** Runs the runbook's commands with the copy that `member` names, or with the last one in its reason. */
   async acceptLoss(member: Member, line: "Command" | "Waiting" = "Command"): Promise<void> {
     const pattern = new RegExp(`^${line}: .* --copy ([\\w:]+)`, "m");
     const named = async (): Promise<string | undefined> =>
@@ -157,7 +154,7 @@ export class Deployment {
     await this.serve(...seeded, ...empty);
   }
 
-  /** What the page's standalone server serves from the one history that `member` has set aside. */
+  /** What the runbook's standalone server serves from the one history that `member` has set aside. */
   async servedAside(member: Member): Promise<Counts> {
     const clientPort = await freePort();
     const shell = this.shellOf(member, { ASIDE: onlyDirectory(member, "set-aside"), PORT: clientPort });

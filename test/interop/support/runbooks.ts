@@ -1,19 +1,17 @@
 /** The commands in the runbooks, in blocks and in the text, and a record of which of them a test has run. */
-import fs from "node:fs";
 import { expect, onTestFinished } from "vitest";
+import { anchorOf, linkTo, type Topic, TOPICS } from "../../../core/base/manual.ts";
 import { blocksOf } from "../../docs/blocks.ts";
+import { proseOf, readPage, sectionOf, sectionsOf } from "../../docs/pages.ts";
+import { projectFiles } from "../../support/project.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Member } from "./ensemble.ts";
 import { Process, run } from "./processes.ts";
-import { repositoryPath } from "./servers.ts";
 
+/** The pages whose commands all need a test. */
 const RUNBOOKS: readonly string[] = [
-  "operate/backup.md",
-  "runbooks/kubernetes.md",
-  "procedures.md",
-  "operate/production.md",
-  "repair.md",
-  "runbooks/undo.md",
+  ...projectFiles().filter((file) => file.startsWith("docs/runbooks/")),
+  ...(["saveBackup", "membership", "production"] as const).map((topic) => TOPICS[topic].page),
 ];
 
 /** Code in the text is a command if it begins with one of these programs, or passes a variable to any other. */
@@ -26,31 +24,47 @@ export interface Commands {
   /** The blocks that test/docs/examples.slow.test.ts leaves out. */
   readonly blocks: readonly string[];
   readonly inline: readonly string[];
+  /** By a block's command: the excerpt of its output, which is the `text` block after it. */
+  readonly excerpts: ReadonlyMap<string, string>;
 }
 
-/** By the title of each section that has any. */
-export function commandsOf(page: string): Map<string, Commands> {
-  const found = new Map<string, Commands>();
-  const masked = page.replaceAll(/^```[^]*?^```$/gm, (block) => block.replaceAll(/./g, " "));
-  const titles = [...masked.matchAll(/^#+ (.*)$/gm)];
-  for (const [i, { index, 1: title }] of titles.entries()) {
-    const part = (text: string): string => text.slice(index, titles[i + 1]?.index);
-    const blocks = blocksOf(part(page)).filter(({ notRun }) => notRun);
-    const spans = Array.from(part(masked).matchAll(/`([^`]+)`/g), ([, text]) => text!.replaceAll(/\s*\n\s*/g, " "));
-    const inline = [...new Set(spans.filter((text) => COMMAND.test(text) && !NAME.test(text)))];
-    if (blocks.length + inline.length > 0) found.set(title!, { blocks: blocks.map(({ text }) => text), inline });
+export function commandsOf(section: string): Commands {
+  const all = blocksOf(section);
+  const blocks = all.filter(({ notRun }) => notRun).map(({ text }) => text);
+  const spans = Array.from(proseOf(section).matchAll(/`([^`]+)`/g), ([, text]) => text!.replaceAll(/\s*\n\s*/g, " "));
+  const inline = [...new Set(spans.filter((text) => COMMAND.test(text) && !NAME.test(text)))];
+  const excerpts = new Map<string, string>();
+  for (const [i, { notRun, text }] of all.entries()) {
+    if (notRun && all[i + 1]?.language === "text") excerpts.set(text, all[i + 1]!.text);
   }
-  return found;
+  return { blocks, inline, excerpts };
 }
 
-export const SECTIONS: ReadonlyMap<string, Commands> = new Map(
-  RUNBOOKS.flatMap((name) =>
-    Array.from(
-      commandsOf(fs.readFileSync(repositoryPath("docs", name), "utf8")),
-      ([title, commands]) => [`${name}: ${title}`, commands] as const,
-    ),
-  ),
+/** The link to each section that has a command. */
+export const SECTIONS: readonly string[] = RUNBOOKS.flatMap((page) =>
+  sectionsOf(readPage(page)).flatMap(({ title, text }, i) => {
+    const { blocks, inline } = commandsOf(text);
+    if (blocks.length + inline.length === 0) return [];
+    return [i === 0 ? page : `${page}#${anchorOf(title)}`];
+  }),
 );
+
+/** Numbers, paths and line breaks may differ, and "…" stands for any text. */
+export function isExcerpt(excerpt: string, output: string): boolean {
+  const normal = (text: string): string =>
+    text
+      .replaceAll(/\S*\/\S*/g, "PATH")
+      .replaceAll(/\b[\da-f]{8}\b|\w*\d\w*/g, "N")
+      .replaceAll(/\s+/g, " ")
+      .trim();
+  let rest = normal(output);
+  for (const part of excerpt.split("…").map(normal)) {
+    const at = rest.indexOf(part);
+    if (at < 0) return false;
+    rest = rest.slice(at + part.length);
+  }
+  return true;
+}
 
 export interface StepOptions {
   readonly variables?: Readonly<Record<string, string | number>>;
@@ -65,10 +79,18 @@ export class Section {
   readonly #name: string;
   readonly #commands: Commands;
   readonly #ran = new Set<string>();
+  readonly #outputs = new Map<string, string[]>();
 
-  constructor(name: string) {
-    this.#name = name;
-    this.#commands = SECTIONS.get(name) ?? expect.fail(`there is no section "${name}" with commands`);
+  constructor(topic: Topic) {
+    this.#name = linkTo(topic);
+    this.#commands = commandsOf(sectionOf(topic).text);
+  }
+
+  /** The excerpts that no run of their command has printed, each with what it did print. */
+  get notPrinted(): { excerpt: string; outputs: string[] }[] {
+    return Array.from(this.#commands.excerpts)
+      .map(([command, excerpt]) => ({ excerpt, outputs: this.#outputs.get(command) ?? [] }))
+      .filter(({ excerpt, outputs }) => !outputs.some((output) => isExcerpt(excerpt, output)));
   }
 
   get notRun(): string[] {
@@ -79,7 +101,8 @@ export class Section {
   /** The text of a command, which now counts as run. */
   take(command: string | number): string {
     const { blocks, inline } = this.#commands;
-    const text = typeof command === "number" ? blocks[command] : inline.find((each) => each === command);
+    const text =
+      typeof command === "number" ? blocks[command] : [...blocks, ...inline].find((each) => each === command);
     if (text === undefined) expect.fail(`"${this.#name}" does not have the command ${command}`);
     this.#ran.add(text);
     return text;
@@ -91,6 +114,7 @@ export class Section {
     const text = this.take(command);
     const result = await run("sh", ["-uc", text], { ...site.shellOf(member, variables), ...rest });
     expect(result.code, `${text}\n${result.output}`).toBe(code);
+    this.#outputs.set(text, [...(this.#outputs.get(text) ?? []), result.output]);
     return result.output;
   }
 

@@ -1,7 +1,7 @@
 /** The enumeration sees the harm that a row prevents. enumeration.slow.test.ts runs the other combinations. */
-import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { RULES } from "../../../../core/server/data-loss/table.ts";
+import { sectionOf } from "../../../docs/pages.ts";
 import { check, UNDETECTED } from "./enumeration.ts";
 
 test.each([
@@ -24,7 +24,6 @@ test.each([
 });
 
 test("the manual lists the cases that the members cannot detect, and no others", () => {
-  const page = readFileSync(new URL("../../../../docs/procedures.md", import.meta.url), "utf8");
-  const section = page.split("## What the members cannot detect")[1].split("\n## ")[0];
+  const section = sectionOf("undetectedLosses").text;
   expect(Array.from(section.matchAll(/^- \*\*(.*?)\.\*\*/gm), ([, title]) => title)).toEqual(Object.keys(UNDETECTED));
 });

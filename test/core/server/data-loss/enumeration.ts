@@ -1,4 +1,5 @@
 /** Runs one combination of volumes through starts, a restart and the operator's commands, and checks three properties. */
+import { cite } from "../../../../core/base/manual.ts";
 import { EMPTY_COPY, OUTCOME_OTHER, parseCopy } from "../../../../core/server/loss-request.ts";
 import { WAITS } from "../../../../core/server/data-loss/waits.ts";
 import { Ensemble, OBSERVER } from "./model.ts";
@@ -162,7 +163,7 @@ class Trial {
     for (let commands = 0; commands < 4; commands++) {
       const { waits, offering } = this.#inspect();
       const behind = waits.find(({ status }) => status.reason.includes("move version-2 out"));
-      this.mustSeed = waits.some(({ status }) => status.reason.includes('follow "Seed an ensemble"'));
+      this.mustSeed = waits.some(({ status }) => status.reason.includes(cite("offlineRestore")));
       if (offering.length > 0) this.#accept(offering[0]);
       else if (behind === undefined) return;
       else {
@@ -193,7 +194,7 @@ class Trial {
     });
     this.chosen = holder?.disk.writes ?? [];
     const refusal = this.ensemble.command(server, named);
-    if (refusal?.includes('follow "Empty a member"')) return this.#emptyAllBut(holder);
+    if (refusal?.includes(cite("emptyMember"))) return this.#emptyAllBut(holder);
     if (refusal !== undefined) throw new Error(`server ${server.id} refuses its own command: ${refusal}`);
     const { leader, outcome } = this.ensemble;
     if (outcome.startsWith(OUTCOME_OTHER))
