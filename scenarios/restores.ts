@@ -1,4 +1,4 @@
-/** Scenarios in which a restore overlaps a crash, a partition or another restore (docs/internals/recovery.md). */
+/** Scenarios in which a restore overlaps a crash, a partition or another restore (docs/internals/restore.md). */
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";

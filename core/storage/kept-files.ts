@@ -2,9 +2,6 @@
  * Files that a server no longer reads, and keeps because they may hold acknowledged txns. They stay in `version-2` as
  * `KIND-TIME-NAME`, where recovery and Apache's server ignore them. The files with one kind and time are a set. A purge
  * bounds their size. Another ensemble's history is not among them: see set-aside.ts.
- *
- * If the leader runs Apache, or the member's data came from Apache, the member keeps its logs from the last write that
- * it shares with the leader. If it cannot find that write, it keeps all its snapshots and logs.
  */
 import type { DirectoryName, FileEntry, FileName, Millis } from "../actor.ts";
 import { LOG_CHUNK_BYTES } from "../limits.ts";

@@ -2,7 +2,7 @@
  * A zxid identifies a txn only within one history: an ensemble that starts anew, or from a backup, uses the same zxids
  * again. So each leader draws a random id for its epoch, and a history keeps the list of them (its lineage), as Kafka
  * keeps leader epochs and PostgreSQL timelines. Comparing two lists shows how much two histories share.
- * docs/internals/recovery.md has the rules.
+ * docs/internals/histories.md has the rules.
  */
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf, parseZxidHex, ZXID_COUNTER_MAX, ZXID_ZERO, zxidHex } from "../base/zxid.ts";

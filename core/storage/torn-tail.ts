@@ -9,6 +9,13 @@
  * as damage although nothing acknowledged is lost. In one, the unwritten sectors change the checksum as a small
  * corruption would, which is likely only if they held almost nothing but zeros. In the other, the beginning of an entry
  * is unwritten, and its value is a log with higher zxids that spans more than UNSYNCED_TIME_MAX.
+ *
+ * With `forceSync=no` a power loss can take any part of any recent log. The server cuts every log that it replays at
+ * its first hole, whatever the size and age of the rest. It renames the logs behind a gap, and those without a txn, to
+ * `damaged-TIME-LOG`, and reads the history again. Changed bits are still damage, and so is a gap before the first log
+ * or beside a snapshot that does not load. In this mode the stored boot id stays after a clean stop. The server assumes
+ * a power loss unless the stored boot id is the current one. Only appends to logs go unsynced: truncations and kept
+ * files are durable in this mode too.
  */
 import type { FileName, Millis } from "../actor.ts";
 import { ADLER_BASE, adler32 } from "../base/checksums.ts";

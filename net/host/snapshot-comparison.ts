@@ -1,4 +1,10 @@
-/** Reads a whole snapshot that has changed on disk, in small parts, and compares it with the server's checksums. */
+/**
+ * Reads a whole snapshot that has changed on disk, in small parts, and compares it with the server's checksums.
+ *
+ * The host keeps the size and the CRC-32 of each snapshot that the server writes or loads. If such a file changes, or
+ * returns after a removal, the host reads all of it. A file that matches is synced, and is the server's own again. A
+ * TRUNC or SNAP makes the host forget the removed ones.
+ */
 import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,10 @@
-/** Which copy the ensemble goes on from after a loss: the one that an operator names, or `recoverFromBestCopy` finds. */
+/**
+ * Which copy the ensemble goes on from after a loss: the one that an operator names, or `recoverFromBestCopy` finds.
+ *
+ * A command without a name means the best copy that is present. A member refuses it if it has heard of a better copy
+ * during this wait, or if the members have two histories. It also refuses to start empty while a member is absent or an
+ * observer has data.
+ */
 import { cite } from "../../base/manual.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { formatZxid } from "../../base/zxid.ts";

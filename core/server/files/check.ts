@@ -1,7 +1,7 @@
 /**
  * Checks, while the server runs, that a restart would find its files. After a loss it suspends the log, so that the
  * server acknowledges nothing, and has the files written again from memory. If that is unsafe or fails, the log stays
- * suspended, and each later check tries again. phase.ts has the phases, and docs/internals/recovery.md the safety argument.
+ * suspended, and each later check tries again. phase.ts has the phases, and docs/internals/damage.md the safety argument.
  */
 import type { Context, FileName, Millis } from "../../actor.ts";
 import { EXIT_DATA_DIRECTORY, EXIT_OK } from "../../exit-codes.ts";

@@ -1,6 +1,10 @@
 /**
  * An operator who cannot stop a server empties its directories, unpacks a backup there, and restarts it. By then the
  * server has written its memory again, so the restart would ignore the backup. This class notices that sequence.
+ *
+ * The server reports the restored files while they stay, its purge leaves them alone, and a SNAP sets them aside. After
+ * a restart it takes them for old files of its own. It does not serve them, because it cannot know when the backup is
+ * complete.
  */
 import type { FileName, InspectedFile } from "../../actor.ts";
 import type { Assessment } from "./assessment.ts";

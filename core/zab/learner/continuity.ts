@@ -3,6 +3,10 @@
  * epochs, the leader's `spans` do: they list each epoch with the last txn before it. If neither proves that a txn
  * continues the tree, the learner is "in doubt", and checks the txn's digest against its tree. Methods return a reason
  * if the server must stop following this leader.
+ *
+ * A learner in doubt applies the first txn of a DIFF before it logs it. If the digest differs, it forgets its spans,
+ * keeps its vote, and returns to the same leader for a SNAP. After an empty DIFF that txn is logged already, and ends
+ * up in the kept files.
  */
 import type { Context, SyncMode } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";

@@ -3,6 +3,10 @@
  * files. The leader chooses DIFF, TRUNC or SNAP by zxids alone, but two histories can use the same zxids. So the
  * learner compares their lineages: lists of `Spans`, each an epoch with a random id that its leader chose. By these, a
  * txn is `shared` with the leader, `dropped` by a later leader, or from an `other` history, where it may be committed.
+ *
+ * Without lineages, the last common txn is the newest write in the leader's tree, if the learner's log has the same
+ * zxid with the same time. The learner keeps all its files if its log lacks that write, or if a later snapshot may have
+ * txns that no log has.
  */
 import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";

@@ -4,6 +4,10 @@
  *
  * A large tree is freed before the new one is loaded, so that memory never holds both. Its files stay. If the transfer
  * then fails, the server reloads them before it leaves the role, so it never votes or serves with an empty tree.
+ *
+ * The learner writes the zxid and the digest of SNAPEND into the snapshot's digest section, where Apache's format has
+ * them. After a SNAP without SNAPEND it writes no such section, and replay compares digests from the first one that
+ * matches.
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";

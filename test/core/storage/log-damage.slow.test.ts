@@ -132,7 +132,7 @@ test("log damage: a write that is cut off at any byte is not damage", () => {
   );
 });
 
-/** The exception in docs/internals/recovery.md: the unwritten sectors changed the checksum only a little. */
+/** The exception in core/storage/torn-tail.ts: the unwritten sectors changed the checksum only a little. */
 function isSmallChange(entry: Uint8Array): boolean {
   const stored = new DataView(entry.buffer, entry.byteOffset).getUint32(4);
   const sum = adler32(entry, 12, entry.length - 1);
