@@ -5,6 +5,16 @@
  * const mutex = new Mutex(await connect("127.0.0.1:2181"), "/locks/reports");
  * await mutex.run(({ token, signal }) => writeReport({ fencingToken: token, signal }));
  * ```
+ *
+ * A call with a wrong argument throws or rejects, and changes nothing. A missing chroot is created as a persistent
+ * node, if its own parent exists.
+ *
+ * Concurrent calls of one client on one path share their requests, even from different objects. Clients that contend
+ * for a counter, a shared value or a queue take turns, so a distant client does not starve. A client that crashes in
+ * its turn delays the others by one to five seconds. Curator's clients do not wait for another client's turn.
+ *
+ * Curator's `DistributedQueue` family is left out, because it has its own batch format and Curator advises against it.
+ * Locks are not reentrant, because there is no thread to identify a holder.
  */
 export { Counter } from "./counter.ts";
 export { DoubleBarrier } from "./double-barrier.ts";

@@ -14,6 +14,9 @@ import { onOutage } from "./outages.ts";
  *
  * Even with `onError`, a recipe ends on an argument that can never work, such as an empty ACL. A candidate also ends
  * while `elected` or `run` is waiting, if a server refuses it or if `Sessions` has no way to open a session.
+ *
+ * While a recipe retries a refused request, its `ready` and `setData` wait. If `onElected` rejects because
+ * `term.signal` has aborted, that is not an error.
  */
 export interface KeepAliveOptions {
   /**

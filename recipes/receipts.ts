@@ -5,6 +5,8 @@
  * version changed proves that an earlier attempt was applied. The outcome is unknown only if the session ends first.
  *
  * An idle receipt is kept for the next transaction, until a call of its recipe is aborted or the recipe is closed.
+ *
+ * Its deletion then waits until the client has no other call on the path.
  */
 import { isZooKeeperError, TransactionError, ZooKeeperError } from "../core/client/index.ts";
 import type { Acl, WriteOperation, WriteResult, ZooKeeper } from "../core/client/index.ts";

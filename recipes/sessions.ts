@@ -108,6 +108,8 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   /**
    * The current session's client, opening one if needed. Waits while no server is reachable. Rejects after `close`, and
    * with what `open` rejects with, such as `AUTHFAILED`; the next call then tries again. An abort ends only this wait.
+   *
+   * If a server refuses carried-over credentials, this rejects once with `AUTHFAILED`, and they are dropped.
    */
   current(options?: AcquireOptions): Promise<ZooKeeper<Bytes>> {
     if (this.closed) return Promise.reject(new Error(CLOSED));

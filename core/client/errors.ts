@@ -4,7 +4,11 @@ import { recognizeCopies } from "./copies.ts";
 /** ZooKeeper's name of a reply code, such as `NONODE` or `BADVERSION`. */
 export type CodeName = keyof typeof Code;
 
-/** The error of a failed call. `code` tells the cases apart, as on Node's system errors (Java: KeeperException). */
+/**
+ * The error of a failed call. `code` tells the cases apart, as on Node's system errors (Java: KeeperException).
+ *
+ * Its `stack` lists only the callers that `await` the call.
+ */
 export class ZooKeeperError extends Error {
   /** ZooKeeper's name of the code; `code N` for one that this client does not know. */
   readonly code: CodeName | (string & {});

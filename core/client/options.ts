@@ -22,9 +22,19 @@ export interface ClientOptions {
   readonly connectTimeout?: Millis | undefined;
   /** A request unanswered for this long rejects with `REQUESTTIMEOUT`, and the client reconnects. Default: Infinity. */
   readonly requestTimeout?: Millis | undefined;
-  /** The cap on the random reconnect delay, whose range doubles from 100 ms. A failover has none. Default: 1 s. */
+  /**
+   * The cap on the random reconnect delay, whose range doubles from 100 ms. A failover has none. Default: 1 s.
+   *
+   * The client waits if all servers are down, if a server closes the connection, as during an election, and before it
+   * dials the same name again. It tries a name's other addresses before it returns to one that has failed.
+   */
   readonly reconnectDelayMax?: Millis | undefined;
-  /** Accept a read-only server until one with a quorum is found. Default: false. */
+  /**
+   * Accept a read-only server until one with a quorum is found. Default: false.
+   *
+   * A read-only server does not resume a session that began with a quorum. Such a client stays `connecting` until a
+   * quorum returns, or until it considers its session expired. A new client can then connect to the read-only server.
+   */
   readonly readOnly?: boolean | undefined;
   /** A longer request rejects with `BADARGUMENTS`. Match the servers' `jute.maxbuffer`. Default: 1 MiB - 1. */
   readonly requestBytesMax?: number | undefined;
@@ -44,6 +54,8 @@ export interface ClientOptions {
    * Retry calls after a connection loss, until they are answered or the session ends. A write is repeated only if zxids
    * prove that it was not applied. Otherwise it rejects with `CONNECTIONLOSS` and `outcomeUnknown`, as do transactions,
    * `setACL` and `reconfig`. Default: false.
+   *
+   * Later calls wait while an earlier one is being retried.
    */
   readonly retry?: boolean | undefined;
   /** A state listener that is registered before the first connection. */
@@ -105,7 +117,11 @@ export interface CallOptions {
 }
 /** Options of a read that can set a watch. */
 export interface WatchOption extends CallOptions {
-  /** Called once: when what was read changes, the watch is removed, or the session ends. */
+  /**
+   * Called once: when what was read changes, the watch is removed, or the session ends.
+   *
+   * A watch beyond the server's limits is not set: its call rejects with `SYSTEMERROR`, and the other watches stay.
+   */
   readonly watch?: WatchListener | undefined;
 }
 /** Options of a conditional write. */

@@ -71,6 +71,10 @@ export interface ClientHost extends HostOf<ZooKeeper> {}
  * forbids the call, or a code that the method names. Reads come from the connected server, which may lag: see `sync`.
  *
  * `Bytes` is the type of the data that it reads: `Buffer` with the option `buffers`.
+ *
+ * In a connect string, an IPv6 address stands in brackets. `dns-srv://` takes one name and no port, and a name such as
+ * `_zookeeper._tcp.example.com` needs no prefix. The client follows the record's priorities and weights, and keeps its
+ * last answer while a lookup fails or is slow. TLS and Kerberos use the name of the record's target.
  */
 export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   readonly #client: Client;
