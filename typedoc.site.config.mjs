@@ -95,6 +95,6 @@ export default {
   searchInDocuments: true,
   searchGroupBoosts: Object.fromEntries(Array.from(groups.values(), (group) => [group, 20])),
   customCss: "typedoc.site.css",
-  highlightLanguages: "clojure console diff javascript json properties shellscript typescript yaml".split(" "),
+  highlightLanguages: "clojure console diff javascript json properties python shellscript typescript yaml".split(" "),
   markdownItLoader: plainHeadings,
 };

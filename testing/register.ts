@@ -6,6 +6,8 @@
  * ```sh
  * node --import vivarium/testing/register --test
  * ```
+ *
+ * The import fails if this version of Node lacks an internal function that the kit patches.
  */
 import { installGlobals } from "./runtime/globals.ts";
 import { installBuiltins } from "./runtime/builtins.ts";

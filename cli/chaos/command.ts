@@ -2,6 +2,7 @@
 import { constants } from "node:os";
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
+import { linkTo } from "../../core/base/manual.ts";
 import { prepareDirectory } from "../../net/directories.ts";
 import { StartError } from "../../net/start-error.ts";
 import type { Category } from "../../real/chaos/faults.ts";
@@ -92,7 +93,7 @@ export function register(command: Command): void {
       "after",
       `
 Each copy finds its connect string in ZOOKEEPER_HOSTS, and in place of
-${HOSTS_PLACEHOLDER} in its arguments. See docs/testing/chaos.md.
+${HOSTS_PLACEHOLDER} in its arguments. See ${linkTo("chaos")}.
 
 There can be up to 7 servers and 32 clients. Each copy of your command is a
 client: client1, client2, and so on. Each --with command is one more client, and
@@ -110,6 +111,27 @@ Faults from the control API add at most ten times --timeout.
 
 To save time, shrinking and the repeats use a shorter limit. chaos saves a
 smaller schedule only after that schedule has hung for the full timeout.
+
+The command gets no standard input. --with and --check run in /bin/sh, and
+${HOSTS_PLACEHOLDER} works there too. --duration begins once every copy has a
+session, and the time under faults is added. A copy may exit earlier with 0.
+Without --duration, --check runs when the commands have finished.
+
+A schedule file is JSON with comments, of up to 1 MiB and 1,000 faults. It may
+also set seed, servers, clients, sessionTimeout, grace, timeout and duration,
+which the options override. Its containerCheck is the interval for removing
+empty containers, by default one minute. A time is at most a day, or "forever".
+  - "delay": 100, beside "when", postpones the fault by 100 ms.
+  - In "write", "answered", "committed" and "applied" mean the same.
+  - With "to": "copy" or "from": "copy", a trigger counts for all copies. In its
+    fault, "copy" is the one for which it fired.
+  - At a request, a "slow" from the "leader" may have "to": "readers". These are
+    the other followers that have a client. While there are none, the fault
+    waits for the next such request.
+  - A "cut" that a reply triggers resets that client's connection, whichever
+    server it names. After "crash" or "stop", a command starts again.
+  - Generated faults never lose a SASL reply. To lose one, schedule a "cut" at
+    "says": "sasl". kazoo then reports AUTH_FAILED, and closes for good.
 
 Exit code: 0 all runs passed, 1 a run failed, 2 bad input, no connection or a
 machine that is too busy, 130 after SIGINT, 143 after SIGTERM.

@@ -6,6 +6,7 @@
 import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
+import { linkTo } from "../../core/base/manual.ts";
 import type { Adapter, Failure, Mode } from "../../torture/index.ts";
 import { MODES } from "../../torture/index.ts";
 import { quoted } from "../options/usage.ts";
@@ -51,7 +52,7 @@ code, which is expected to fail, and then with the client's own handling or reci
 Examples:
   vivarium torture                             all modes, with Vivarium's client and recipes
   vivarium torture --only 1 --timeline         the timeline of mode 1
-  vivarium torture --client ./my-adapter.mjs   another client; docs/testing/torture.md shows how
+  vivarium torture --client ./my-adapter.mjs   another client; ${linkTo("torture")} shows how
 
 Exit code: 0 the client passes, 1 it fails or the adapter throws, 2 the arguments or the module
 cannot be used, or the client has no recipe for any selected mode.`,

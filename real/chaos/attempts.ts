@@ -1,4 +1,9 @@
-/** A run that fails after a stall says nothing about the command, so it is repeated. */
+/**
+ * A run that fails after a stall says nothing about the command, so it is repeated.
+ *
+ * It is saved, and repeated up to three times. A session that expires because its command has stopped sending is no
+ * stall, and a violation of mutual exclusion always fails the run.
+ */
 import { describeIncident, stallsOf } from "../account.ts";
 import { Refusal } from "./refusal.ts";
 import type { Outcome } from "./run.ts";

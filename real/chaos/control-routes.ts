@@ -1,6 +1,8 @@
 /**
  * The HTTP routes through which a test injects a fault now (/strike) or at a trigger (/arm), and reports critical
  * sections (/enter, /leave). See docs/testing/chaos.md.
+ *
+ * These faults are not saved in the schedule, because the command requests them again in a replay.
  */
 import * as v from "valibot";
 import type { Injector } from "../control/injector.ts";

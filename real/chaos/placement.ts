@@ -2,6 +2,9 @@
  * Builds the fault schedule of each chaos run. The planner proposes pairs of a fault and a point (a reply to a client,
  * or its entry to a critical section, in a recorded run). A real run takes seconds, so it gets several faults, the
  * least tried first. See docs/internals/search.md.
+ *
+ * A run loses up to 16 replies, and has at most one long and one short fault. A point belongs to whichever copy reaches
+ * it.
  */
 import { Prng } from "../../core/base/prng.ts";
 import { pick } from "../../sim/base/random.ts";

@@ -1,4 +1,9 @@
-/** One chaos run: starts real servers and the commands under test, and injects faults (listed in `struck`). */
+/**
+ * One chaos run: starts real servers and the commands under test, and injects faults (listed in `struck`).
+ *
+ * The run without faults gets a `VIVARIUM_RUN_SEED` that no run with faults has. If `chaos` itself gets SIGKILL, the
+ * commands and all servers that are not paused still end, and the next run removes the temporary directory.
+ */
 import { mkdirSync, statSync } from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";

@@ -1,5 +1,6 @@
 /** Reads the accounts of a campaign's runs, and says which bugs they could not have found. */
 import type { Millis } from "../../core/actor.ts";
+import { cite } from "../../core/base/manual.ts";
 import { lagsReaders } from "../control/records.ts";
 import type { Category } from "./faults.ts";
 import { withWildcards } from "./points.ts";
@@ -89,7 +90,7 @@ export class Untested {
   /** Unlike a warning, a note is to be expected with the default options. */
   *notes(): Iterable<string> {
     if (this.#sections.size === 0 && this.#settings.clients > 1)
-      yield "mutual exclusion was not checked. If the command takes a lock, report that with /enter and /leave: see docs/testing/chaos.md.";
+      yield `mutual exclusion was not checked. If the command takes a lock, report that with /enter and /leave: see ${cite("chaosExclusion")}.`;
     const unknown = this.#with("unknown");
     if (unknown.length > 0)
       yield `no holder of ${namesOf(unknown)} outlived its session. That shows its handling of an expiry only if its work would have taken ${2 * this.#settings.sessionTimeout} ms.`;

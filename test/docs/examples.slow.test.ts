@@ -34,7 +34,8 @@ const LONG_PAGES = [
   "testing/fast-check",
   "simulator/scenarios",
   "testing/torture",
-  "testing/writing-tests",
+  "testing/faults",
+  "testing/debugging",
 ].map((name) => `docs/${name}.md`);
 const blocksIn = (page: string): Block[] => blocksOf(readFileSync(path.join(ROOT, page), "utf8"));
 const SCRIPTS = (

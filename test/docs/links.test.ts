@@ -66,7 +66,9 @@ test("every page that the code or a page names exists", () => {
 
 test("messages take the manual's paths from the topics", () => {
   const product = CODE.filter((file) => /^(?!test\/|bench\/).*\.tsx?$/.test(file));
-  const naming = product.filter((file) => /^(?! *(\/?\*|\/\/)).*\bdocs\/(?!internals)[\w/-]+\.md/m.test(readPage(file)));
+  const naming = product.filter((file) =>
+    /^(?! *(\/?\*|\/\/)).*\bdocs\/(?!internals)[\w/-]+\.md/m.test(readPage(file)),
+  );
   expect(naming).toEqual(["core/base/manual.ts"]);
 });
 

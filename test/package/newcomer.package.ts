@@ -5,10 +5,11 @@
 import { existsSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { gzipSync } from "node:zlib";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { copyOfRepository, must, npmStart, projectWith, reachable, reuseBuild, ROOT, run } from "./checkout.ts";
 import type { Done } from "./checkout.ts";
 import { fullTest, sized } from "../support/size.ts";
+import { JEST_RUN, PAGE, printedFile } from "../docs/jest-example.ts";
 
 interface Packed {
   readonly filename: string;
@@ -302,4 +303,29 @@ test.each(["nodenext", "bundler"])("the types compile in a strict project with %
   must(tsc("--lib", "es2023", "--types", "", "portable.ts"));
   must(tsc("--lib", "es2023,dom", "--types", "", "glass.ts"));
   must(tsc("--lib", "es2023", "--typeRoots", path.join(ROOT, "node_modules/@types"), "--types", "node", "node.ts"));
+});
+
+fullTest("the manual's Jest test works in a new project, also as TypeScript", { timeout: 400_000 }, () => {
+  const place = projectWith(path.join(checkout, packed.filename));
+  onTestFinished(() => rmSync(place, { recursive: true }));
+  const write = (name: string, text: string): void => writeFileSync(path.join(place, name), text);
+  const jest = (command: string): Done => run(place, "sh", "-c", `${command} --cacheDirectory cache --no-watchman`);
+  must(run(place, "npm", "pkg", "delete", "type"));
+  const packages = [...PAGE.matchAll(/`npm install -D (.+?)`/g)].flatMap(([, names]) => names!.split(" "));
+  must(run(place, "npm", "install", "-D", "--prefer-offline", "--no-audit", "--ignore-scripts", ...packages));
+
+  const source = printedFile("lock.test.js");
+  write("lock.test.js", source);
+  expect(must(jest(JEST_RUN.command)).stderr).toContain(JEST_RUN.output);
+  write("lock.test.js", source.replace(" && lock.held", ""));
+  expect(jest(JEST_RUN.command).stderr).toMatch(/mutual exclusion is violated[^]*VIVARIUM_REPLAY/);
+
+  const typed = source
+    .replace(/const (.*) = require\((.*)\)/g, "import $1 from $2")
+    .replace("{ exclusive,", "{ type Environment, exclusive,")
+    .replace("{ connect, sleep }", "$&: Environment");
+  rmSync(path.join(place, "lock.test.js"));
+  write("lock.test.ts", typed);
+  write("jest.config.json", printedFile("jest.config.json"));
+  expect(must(jest("npx jest")).stderr).toContain(JEST_RUN.output);
 });

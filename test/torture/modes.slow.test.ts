@@ -13,7 +13,13 @@ test.each(MODES)("failure mode $number ($title) does not break Vivarium's client
   expect(failure).toBe(undefined);
 });
 
-test("node-zookeeper-client fails exactly the failure modes that docs/testing/torture.md lists", async () => {
+// Version 1.1.3 has no recipes, so eleven modes apply. It fails these:
+// 12: it learns of an expiry only from a server, so not during a partition.
+// 18: a new session cannot be given the last zxid of an earlier one.
+// 22: it restores all watches in one request, and retries without delay when the server closes the connection.
+// 30: it never gives up a session that no server accepts.
+// The naive code of mode 16 also hangs with it: a request made while disconnected never completes if the session has expired.
+test("node-zookeeper-client fails exactly its four known failure modes", async () => {
   const file = new URL("./node-zookeeper-client.mjs", import.meta.url).href;
   const { adapter } = (await import(file)) as { readonly adapter: Adapter };
   const failed: number[] = [];

@@ -20,6 +20,8 @@ const RUNS = 100;
 /**
  * `simulate` with a value from each arbitrary for each seed. A body that returns false fails. A failure shrinks the
  * values and then the faults, and `VIVARIUM_REPLAY` replays both. `fc.pre` in the body draws other values.
+ *
+ * An option overrides a setting of `fc.configureGlobal`. A seed gives other values here than in `fc.assert`.
  */
 export function forAll<Values extends [unknown, ...unknown[]]>(
   ...args: [...arbitraries: Arbitraries<Values>, body: Body<Values>]

@@ -20,13 +20,42 @@ DEFAULT_TIMEOUT.subscribe((timeout) => {
 
 /** Options of `connect` in a simulation. */
 export interface ConnectOptions extends ClientOptions {
-  /** `host[:port][,…][/chroot]`. Default: every server of the ensemble. */
+  /**
+   * `host[:port][,…][/chroot]`. Default: every server of the ensemble.
+   *
+   * To connect through a proxy, first start the proxy as a process, and then name it, as in `proxy:4000`. When the kit
+   * places faults, it then treats the session and its requests as the proxy's.
+   */
   readonly hosts?: string;
   /** Receives failed attempts to connect, and why the client ended. */
   readonly logger?: PlainLogger | undefined;
 }
 
-/** The argument of a process's main function. Node's timers, clocks, randomness and sockets are simulated too. */
+/**
+ * The argument of a process's main function. Node's timers, clocks, randomness and sockets are simulated too.
+ *
+ * Sockets have the events and errors of Node's on Linux. `server1` has the address 10.0.0.1.
+ *
+ * - During a partition, `connect` resends its SYN after 1, 3, 7, 15, 31 and 63 s, and fails with `ETIMEDOUT` after 127
+ *   s. On an open connection, bytes arrive when the partition ends.
+ * - The first write to a peer that has closed its socket succeeds, and later ones fail with `EPIPE`.
+ * - `resetAndDestroy()` gives the peer `ECONNRESET`. If the peer has silently lost the connection, that error comes at
+ *   the next write or keep-alive probe. Unanswered probes do not close a socket.
+ * - `end()` on a connection to a ZooKeeper server closes both directions, except after a four-letter word.
+ *
+ * File calls, zlib, asynchronous crypto and `import()` really run, and virtual time waits up to 30 real seconds for
+ * each. File, zlib and crypto results arrive in call order. After 1,000 such calls in a row, each takes one virtual
+ * millisecond, so that a polling loop lets time pass. A pause takes effect after synchronous code, or before an
+ * asynchronous file call. The descriptors of a killed process are closed.
+ *
+ * These members of `process` are special:
+ *
+ * - `chdir`, `umask` and `setSourceMapsEnabled` affect all processes, and are undone when their callers have ended.
+ * - `title`, `setuid` and the other setters of ids change only what the process reads back.
+ * - `send` and `disconnect` do nothing, because the channel belongs to the test runner.
+ * - A shared module that imports `pid`, `exitCode`, `title`, `send` or `disconnect` from `node:process` gets the real
+ *   one.
+ */
 export interface Environment {
   /** The name of the process and its host. */
   readonly name: string;
@@ -59,6 +88,15 @@ export interface Environment {
    * - `module.children`: empty.
    * - `module.paths`: empty.
    * - `module instanceof Module`: `false`.
+   *
+   * In a package without `"type": "module"`, the kit compiles TypeScript to CommonJS, as tsx does. It does the same
+   * with a `.js` file that calls `import()` or needs a variable such as `require` or `__dirname`. A file with top-level
+   * await stays an ES module. Compiled files get source maps, and memory does not grow with the number of runs.
+   *
+   * The kit follows the `paths` and decorator settings of the nearest tsconfig.json. `emitDecoratorMetadata` needs
+   * `@swc/core`, or TypeScript up to 6, in the project. For `paths`, vitest needs `resolve.tsconfigPaths` or a plugin.
+   *
+   * If a process loads undici, its `fetch` follows that copy's `setGlobalDispatcher`.
    */
   readonly load: <T = Record<string, unknown>>(module: string | URL) => Promise<T>;
   /** Adds a line to the timeline. */

@@ -7,20 +7,47 @@ import { outOfSimulation } from "../platform/context.ts";
 import { warning } from "../warnings/warning.ts";
 import type { Warning } from "../warnings/warning.ts";
 
-/** A process's main function, called at each start. Its result resolves {@link SimulatedProcess.done}. */
+/**
+ * A process's main function, called at each start. Its result resolves {@link SimulatedProcess.done}.
+ *
+ * The process normally ends when `main` returns. It runs on in the fault period, until it is idle, if `main` is not
+ * async, if the process listens on a port, or if `main` does not await its last connect, client call or `sleep`.
+ */
 export type Main<T = unknown> = (environment: Environment) => T | Promise<T>;
 
 /** Options of {@link World.process}. */
 export interface ProcessOptions {
-  /** A service: it runs through the whole fault period, and need not finish. */
+  /** A service: it runs through the whole fault period and at least another second, and need not finish. */
   readonly daemon?: boolean;
   /**
    * Restarts the process so many milliseconds after an error or a non-zero exit, which otherwise fail the test. Its
    * session is left to expire. A failed assertion or a programming error fails the test regardless. Any other error
    * that no fault explains gives a warning.
    *
-   * The replay command in that warning fails at the error, and prints a full report. docs/reference/warnings.md says which
-   * errors a fault explains.
+   * The replay command in that warning fails at the error, and prints a full report.
+   *
+   * These fail the test regardless:
+   *
+   * - a failed assertion of node:assert, vitest, jest or a fast-check model, or a `world.until` that times out;
+   * - a `TypeError` other than a network error of `fetch`, a `ReferenceError`, `SyntaxError`, `RangeError`,
+   *   `BADARGUMENTS` or a missing module;
+   * - an error that wraps one of these, as its `cause`, in an `AggregateError` or in a `SuppressedError`;
+   * - a process that still crashes at every start after the faults have healed.
+   *
+   * In a run with a fault, the kit judges an error by its code and origin, also inside a wrapper. It judges the reason
+   * of an `AbortSignal` at the moment of the abort. A lost connection, an expired session, a network error and a
+   * `LostError` are always explained. Of the other codes of ZooKeeper and the system, only `NONODE` for the process's
+   * own ephemeral node is explained, after a loss. Any other error is explained at these times:
+   *
+   * - after a lost connection or session, or in a long outage, until the process gets another reply, other than to its
+   *   close or to the deletion of its ephemeral node;
+   * - after a recipe has lost its lock, until the process creates or sets a node;
+   * - at a time limit or a timer of at least 100 ms, if a reply is overdue, or if a fault or the recovery from it
+   *   reached into the second half of that time;
+   * - on reading a clock that was set back, until the clock has caught up.
+   *
+   * A connection that was soon restored explains no error at a time limit, or after a timer of 2 s or more. A plain
+   * `Error` from your own check can be explained too, so write checks as assertions.
    */
   readonly restartAfter?: Millis;
   /** Added to its copy of `process.env`; undefined removes a variable. */

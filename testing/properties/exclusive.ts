@@ -18,7 +18,12 @@ export interface ExclusiveOptions {
    * What it does in that time needs fencing. Default 100.
    */
   readonly grace?: Millis;
-  /** Whether holders of these kinds may be inside together, as in `(kinds) => kinds.length <= 3`. Default: only one. */
+  /**
+   * Whether holders of these kinds may be inside together, as in `(kinds) => kinds.length <= 3`. Default: only one.
+   *
+   * For a read-write lock, call `enter("reader")` or `enter("writer")`, and pass
+   * `(kinds) => kinds.length < 2 || !kinds.includes("writer")`.
+   */
   readonly fits?: (kinds: readonly string[]) => boolean;
 }
 

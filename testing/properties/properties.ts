@@ -39,6 +39,12 @@ export function failingOn<Values>(
 /**
  * Fails the run when `holds` is false or throws after a step of a process or a change of the tree. It must only read. It
  * may use `expect` and return nothing.
+ *
+ * A call of `expect` also counts in a function that the condition calls. After other assertions, such as those of
+ * node:assert, return true. A condition that neither returns a value nor calls `expect` fails the test.
+ *
+ * In all properties, a returned `undefined` counts as false. Conditions run on the test's host, but a recipe that they
+ * read uses the clock of its own process. A recipe of a killed process holds no lock and does not lead.
  */
 export function always(world: World, property: string, holds: () => boolean | void): void {
   const condition = new Condition(world, property, holds);
@@ -147,7 +153,11 @@ export function noOrphans(world: World, path: string, within: Millis = world.sca
 
 type Cached = ReadonlyMap<string, string | null>;
 
-/** As {@link eventually}: `cache()`, with UTF-8 data by path, must come to equal the servers' subtree at `path`. */
+/**
+ * As {@link eventually}: `cache()`, with UTF-8 data by path, must come to equal the servers' subtree at `path`.
+ *
+ * `cache` may be async.
+ */
 export function converges(
   world: World,
   property: string,

@@ -1,4 +1,10 @@
-/** Reports the assertions that have failed in a run that has passed. Some code must have dropped their errors. */
+/**
+ * Reports the assertions that have failed in a run that has passed. Some code must have dropped their errors.
+ *
+ * The kit sees node:assert, jest's `expect`, vitest's `assert` and, inside a test, vitest's `expect`. It does not
+ * report failures in `eventually` or a wait, those that the test expects with `toThrow`, `throws` or `rejects`, or
+ * those of node:assert in an installed package.
+ */
 import { stripVTControlCharacters } from "node:util";
 import type { Runner } from "../world/runner.ts";
 import { failedAssertions } from "../runners/failed-assertions.ts";

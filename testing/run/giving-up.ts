@@ -4,6 +4,8 @@
  * - In the long outage, from the end of the ordinary fault period until the end of the recovery, time alone decides.
  * - At other times in an outage of the ensemble, the outage has to explain the error of a process.
  * - The outage for a `setTimeout` of a module excuses ordinary errors, because tests from before 0.6 do not expect it.
+ *
+ * An outage explains only an ordinary error or the timeout of a wait, and only until a server has answered the process.
  */
 import { stripVTControlCharacters } from "node:util";
 import type { Runner } from "../world/runner.ts";

@@ -23,7 +23,7 @@ export interface Summary {
   readonly expiries: number;
   /** Restarts of processes under test. */
   readonly restarts: number;
-  /** Errors and non-zero exits that ended a process, and that a fault explains. docs/reference/warnings.md has the rules. */
+  /** Errors and non-zero exits that ended a process, and that a fault explains. `ProcessOptions.restartAfter` has the rules. */
   readonly excusedErrors: number;
   /** For each fault that the test itself armed, the number of runs in which it struck. */
   readonly armed: readonly { readonly fault: string; readonly runs: number }[];

@@ -42,9 +42,28 @@ export interface SimulateOptions<Values = unknown> extends RunOptions {
   readonly backup?: string | URL;
   /** The first seed, a number or text. Default 1. `VIVARIUM_SEED` overrides it. */
   readonly seed?: number | string;
-  /** Use real server processes and real time. `VIVARIUM_REAL` overrides it. */
+  /**
+   * Use real server processes and real time. `VIVARIUM_REAL` overrides it.
+   *
+   * Servers get SIGKILL and SIGSTOP, and a proxy cuts connections. Your processes stay in the test's Node process,
+   * where a crash drops their events and a pause delays them. Other differences from a simulated run:
+   *
+   * - Faults without a real counterpart, such as clock drift, are skipped and listed. With Apache's servers, so are
+   *   faults that wait for an internal event of a server.
+   * - A client may pick another server. So a `cut` that is saved, or that a call of the process triggers, resets the
+   *   client's current connection, whichever server it names.
+   * - A write counts as `committed` when its reply leaves the server.
+   * - `world.tree` throws while no server answers. Properties and `world.until` retry.
+   * - `world.sessions` and `world.watches` throw, and `expiries` counts only calls of `expire()`.
+   * - Each fast-check example starts new servers, so lower `numRuns`.
+   */
   readonly real?: RealKind;
-  /** Real milliseconds to spend on shrinking the faults of a failure, and as long again on generated values. By default shrinking is limited by simulated work, and so ends alike on any machine. */
+  /**
+   * Real milliseconds to spend on shrinking the faults of a failure, and as long again on generated values. By default
+   * shrinking is limited by simulated work, and so ends alike on any machine.
+   *
+   * The shrinking of values continues past its limit until it has made 300 runs, or nothing is left to shrink.
+   */
   readonly shrinkFor?: Millis;
   /**
    * Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must strike.
@@ -81,7 +100,11 @@ export interface SimulateOptions<Values = unknown> extends RunOptions {
   readonly failOnWarning?: boolean;
   /** Silences warnings, which then fail no test: the id of a warning, text in its first line, or a pattern for that. */
   readonly intended?: readonly KnownFinding[];
-  /** Tries every single fault at every point of one seed, in at most `runs` runs (then by default 10000). */
+  /**
+   * Tries every single fault at every point of one seed, in at most `runs` runs (then by default 10000).
+   *
+   * The points that your code passes only while it recovers or retries are tried too, with up to three faults in a run.
+   */
   readonly exhaustive?: boolean;
   /** Generated data. It is passed to the body, saved with a failure, and restored on replay. */
   readonly values?: Values;

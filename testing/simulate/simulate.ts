@@ -54,6 +54,24 @@ const warned = new Set<string>();
  * A body that returns false fails its run. Rejects with a TypeError for an invalid option.
  *
  * Inside a fast-check property it resolves with undefined, because fast-check takes an object for a failure.
+ *
+ * Assertions and waits follow these rules in a simulation:
+ *
+ * - A wait fails the run at its timeout, whatever its callback has thrown, even in a process with `restartAfter`.
+ * - `expect.soft` fails the run at once, except in `eventually` and in a wait, which retry.
+ * - An `expect.poll` that is not awaited fails the run. A `resolves` or `rejects` that is not awaited, and is pending
+ *   when the run ends, fails it under vitest, and gets a warning under jest.
+ * - `resolves`, `rejects`, `assert.rejects` and `assert.doesNotReject` rethrow a lost connection or session. However,
+ *   an assertion that expects the loss passes, and one that rules it out with `rejects.not` fails.
+ *
+ * The test runners set these limits:
+ *
+ * - A simulation that starts outside a test, as in `beforeAll`, may run until the file ends. Under vitest, the kit does
+ *   not find an `expect` without a matcher there.
+ * - With the `expect` from `@jest/globals`, the kit notices a missing matcher only if a condition returns the result.
+ *   Its `resolves` takes a lost connection for a failed assertion. So does a snapshot matcher.
+ * - If node:test has no `getTestContext`, call `simulate` before the test's first `await`. Otherwise `t.waitFor` may
+ *   wait in real time, and the kit does not notice the end of the test.
  */
 export async function simulate<Values = undefined>(
   options: SimulateOptions<Values>,

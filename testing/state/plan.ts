@@ -9,14 +9,36 @@ export interface RunOptions extends Pick<BackendOptions, "servers" | "config" | 
   /**
    * An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`.
    *
-   * Besides the names in docs/testing/writing-tests.md, there are two more: `latency` allows `slow`, and `delay` allows both `pause`
+   * Besides the names in docs/testing/faults.md, there are two more: `latency` allows `slow`, and `delay` allows both `pause`
    * and `slow`.
    *
    * With generated faults, the servers remove empty containers and expired TTL nodes within about a second.
    * `config.containerCheckInterval` changes that interval.
+   *
+   * Besides the named faults, the kit tries the following, if their kinds are allowed:
+   *
+   * - Races (`slow` or `pause`): a call is delayed until another process or the body has used the same node, its parent
+   *   or its child. The delay is at most 60 % of the session timeout, so the session survives.
+   * - A wall clock that goes back (`stepWall`), in 6 of 100 runs, if a process's own code reads it.
+   * - Rolling restarts of the servers, and the restart of a process just before its old session expires.
+   * - The long outage (`partition` or `crash`), of 62 s and two session timeouts. With 54 runs or more, it is tried at
+   *   the start, in the middle and at the end of the work.
+   * - A restart of all servers (`crash` and `cut`), for 1.5 session timeouts, at a write whose reply is lost.
+   *   Assertions and properties always count in it. About one run in 12 has this restart or the long outage.
+   * - A partition that outlasts a timeout of a process and, if the process retries, a longer one.
    */
   readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
-  /** How long faults are injected before they heal. Default: as long as the code under test works, from 3000 on. */
+  /**
+   * How long faults are injected before they heal. Default: as long as the code under test works, from 3000 on.
+   *
+   * If you set it, all faults heal when it ends. Otherwise a generated fault may last longer. A long period costs CPU
+   * time in proportion to the number of calls that your code makes.
+   *
+   * The long outage heals early once all processes have ended, and none has left a client or a timer. The recovery from
+   * it lasts for a session timeout and 2 s, or until 2 s after the retries that your code has scheduled in it. The
+   * limits of `doneWithin` and `eventually` begin once those timers have fired, except for timers that are more than
+   * five times as long as the outage.
+   */
   readonly faultPeriod?: Millis;
   /** @deprecated Use `faultPeriod`. */
   readonly troubleFor?: Millis;

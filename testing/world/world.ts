@@ -97,7 +97,12 @@ export class World {
     return this.runner.directory(name);
   }
 
-  /** Connects a client for the test body, which runs as a process that generated faults do not strike. */
+  /**
+   * Connects a client for the test body, which runs as a process at which no generated fault is aimed.
+   *
+   * Faults of the servers still affect this client, so its calls can fail and its session can expire. Close it after
+   * preparing data. To check results, read `tree`, or connect again inside `eventually`.
+   */
   connect(options?: ConnectOptions): Promise<ZooKeeper> {
     return this.runner.connect(options);
   }
@@ -219,7 +224,11 @@ export class World {
   sessions(process?: string): readonly OpenSession[] {
     return this.runner.sessionsOf(process).filter(({ id }) => this.backend.hasSession(id));
   }
-  /** The watches that are set on the servers, of one process or of all. A disconnected client has none. */
+  /**
+   * The watches that are set on the servers, of one process or of all. A disconnected client has none.
+   *
+   * Servers keep one watch for each connection, path and kind, so several listeners on one path count once.
+   */
   watches(process?: string): readonly ActiveWatch[] {
     return this.runner.watches(process);
   }

@@ -1,10 +1,14 @@
 /** The tables of the testing tools. */
 import { WARNINGS } from "../../../testing/warnings/table.ts";
+import type { WarningId } from "../../../testing/warnings/warning.ts";
 import { MODES } from "../../../torture/modes.ts";
+import { exampleOf } from "../warning-examples.ts";
 import { code, table } from "./markdown.ts";
 
 export const TESTING_PARTS = {
-  ...Object.fromEntries(Object.entries(WARNINGS).map(([level, rows]) => [level, () => warningTable(rows)])),
+  ...Object.fromEntries(
+    Object.entries(WARNINGS).map(([level, rows]) => [level, () => warningTable(Object.keys(rows))]),
+  ),
   modes: () => {
     const ofLibrary = MODES.filter(({ whose }) => whose === "client").map(({ number }) => number);
     const rows = MODES.map(({ number, title, reported }) => [String(number), title, reported]);
@@ -15,11 +19,9 @@ export const TESTING_PARTS = {
   },
 };
 
-function warningTable(rows: Readonly<Record<string, readonly string[]>>): string {
-  const shown = (template: string): string =>
-    template.replace(/\[.*?]/g, "").replace(/<(\w+)>/g, (_, name: string) => name.toUpperCase());
+function warningTable(ids: readonly string[]): string {
   return table(
-    ["Id", "Message", "Remedy"],
-    Object.entries(rows).map(([id, texts]) => [code(id), ...texts.map(shown)]),
+    ["Id", "Example", "Remedy"],
+    ids.map((id) => [code(id), ...exampleOf(id as WarningId)]),
   );
 }

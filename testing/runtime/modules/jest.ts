@@ -29,7 +29,11 @@ export function sandboxContext(): Context | undefined {
   return context;
 }
 
-/** With `VIVARIUM_COVERAGE=1`, instruments a file of the project as jest does, and keeps its line numbers. */
+/**
+ * With `VIVARIUM_COVERAGE=1`, instruments a file of the project as jest does, and keeps its line numbers.
+ *
+ * A file with the comment `istanbul ignore file` is left out.
+ */
 export function withJestCoverage(file: string, source: string): string {
   if (!isSandboxed || !readSettings(process.env).coverage) return source;
   if (file.split(path.sep).includes("node_modules") || isOwnFile(file)) return source;
