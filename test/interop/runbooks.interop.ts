@@ -548,11 +548,10 @@ runbookTest(
 
     await withClient(member, (zk) => zk.setData("/app/n-0000000000", "wrong"));
     const [, ZXID] = /setData path=\/app\/n-0+ zxid=(\S+)/.exec(await changes())!;
-    await history.run(site, member, 0, { variables: { SERVERS, ZXID }, code: 1 });
+    await history.run(site, member, 0, { variables: { SERVERS, ZXID, NODE: "/app/n-0000000000" }, code: 1 });
     expect(await exported()).not.toContain('"newer"');
     await confirm(history.take(0));
     expect(await exported()).toContain('"newer"');
-    expect(await history.run(site, member, "vivarium data export --help")).toContain("--inexact");
   },
 );
 

@@ -184,7 +184,6 @@ export class Deployment {
   shellOf(member: Member, variables: Variables | Backup): { cwd: string; env: Record<string, string> } {
     const all = {
       PATH: `${this.ensemble.directory}:${process.env["PATH"]}`,
-      CFG: member.configFile,
       DATA: member.dataDir,
       LOGS: logsOf(member),
       ID: member.id,
