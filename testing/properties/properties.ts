@@ -43,8 +43,11 @@ export function failingOn<Values>(
  * A call of `expect` also counts in a function that the condition calls. After other assertions, such as those of
  * node:assert, return true. A condition that neither returns a value nor calls `expect` fails the test.
  *
- * In all properties, a returned `undefined` counts as false. Conditions run on the test's host, but a recipe that they
- * read uses the clock of its own process. A recipe of a killed process holds no lock and does not lead.
+ * In all properties, `return undefined` counts as false. However, a condition without braces that calls `expect` and
+ * yields `undefined`, such as `() => check(world)`, passes with a warning.
+ *
+ * Conditions run on the test's host, but a recipe that they read uses the clock of its own process. A recipe of a
+ * killed process holds no lock and does not lead.
  */
 export function always(world: World, property: string, holds: () => boolean | void): void {
   const condition = new Condition(world, property, holds);

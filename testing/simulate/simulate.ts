@@ -57,7 +57,8 @@ const warned = new Set<string>();
  *
  * Assertions and waits follow these rules in a simulation:
  *
- * - A wait fails the run at its timeout, whatever its callback has thrown, even in a process with `restartAfter`.
+ * - A wait fails the run at its timeout, whatever its callback has thrown, even in a process with `restartAfter`. In
+ *   an outage of the ensemble, it may get only the warning `gave-up`.
  * - `expect.soft` fails the run at once, except in `eventually` and in a wait, which retry.
  * - An `expect.poll` that is not awaited fails the run. A `resolves` or `rejects` that is not awaited, and is pending
  *   when the run ends, fails it under vitest, and gets a warning under jest.
