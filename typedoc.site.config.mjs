@@ -97,4 +97,6 @@ export default {
   customCss: "typedoc.site.css",
   highlightLanguages: "clojure console diff javascript json properties python shellscript typescript yaml".split(" "),
   markdownItLoader: plainHeadings,
+  // A name such as zkServer.sh would become a link to that domain.
+  markdownItOptions: { html: true, linkify: false },
 };

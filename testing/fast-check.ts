@@ -29,7 +29,7 @@ export { steps };
 
 /** Options of {@link faults}. */
 export interface FaultsOptions {
-  /** Names of the processes that faults may strike besides servers. */
+  /** Names of the processes at which faults may be aimed, besides the servers. */
   readonly clients: readonly string[];
   /** Voters. Default 3. */
   readonly servers?: number;

@@ -121,17 +121,19 @@ A schedule file is JSON with comments, of up to 1 MiB and 1,000 faults. It may
 also set seed, servers, clients, sessionTimeout, grace, timeout and duration,
 which the options override. Its containerCheck is the interval for removing
 empty containers, by default one minute. A time is at most a day, or "forever".
-  - "delay": 100, beside "when", postpones the fault by 100 ms.
-  - In "write", "answered", "committed" and "applied" mean the same.
-  - With "to": "copy" or "from": "copy", a trigger counts for all copies. In its
-    fault, "copy" is the one for which it fired.
-  - At a request, a "slow" from the "leader" may have "to": "readers". These are
-    the other followers that have a client. While there are none, the fault
-    waits for the next such request.
-  - A "cut" that a reply triggers resets that client's connection, whichever
-    server it names. After "crash" or "stop", a command starts again.
-  - Generated faults never lose a SASL reply. To lose one, schedule a "cut" at
-    "says": "sasl". kazoo then reports AUTH_FAILED, and closes for good.
+
+- "delay": 100, beside "when", postpones the fault by 100 ms.
+- A "write" trigger fires at the reply, also with "committed" or "applied".
+- With "to": "copy" or "from": "copy", a trigger counts the messages of all
+  copies. In its fault, "copy" is the copy for which it fired.
+- If a request triggers a "slow" from the "leader", its "to" may be "readers".
+  These are the other followers that have a client. While there are none, the
+  fault waits for the next such request.
+- A "cut" that a reply triggers resets that client's connection, whichever
+  server it names.
+- After a "crash" or "stop", a command starts again.
+- Generated faults never lose a SASL reply. To lose one, schedule a "cut" at
+  "says": "sasl". kazoo then reports AUTH_FAILED, and closes for good.
 
 Exit code: 0 all runs passed, 1 a run failed, 2 bad input, no connection or a
 machine that is too busy, 130 after SIGINT, 143 after SIGTERM.

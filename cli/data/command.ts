@@ -73,13 +73,14 @@ seeded with such a backup, its exports count as exact, but still lack what the b
 Exit code 1: the files do not prove that state, or the path did not exist.`;
 
 const KEPT_HELP = `
-damaged:   the files before a repair, or the end of a log after a power loss
-truncated: the end of a log that the leader lacked
-replaced:  the files before the leader's snapshot replaced them; only 0.3.0 left these
-A purge keeps these up to autopurge.keptSizeLimitInKb in all. By default that is the size
-of the snapshots, the logs and the newest set.
+A purge keeps the following sets up to autopurge.keptSizeLimitInKb in all. By default that
+is the size of the snapshots, the logs and the newest set.
+  damaged    the files before a repair, or the end of a log after a power loss
+  truncated  the end of a log that the leader lacked
+  replaced   the files before the leader's snapshot replaced them; only 0.3.0 left these
 
-set-aside, before-restore, abandoned-restore: another history, or what an accepted loss gave up. Only you delete these.`;
+The sets set-aside, before-restore and abandoned-restore hold another history, or what an
+accepted loss gave up. Only you delete these. The list leaves out the old.TIME directories.`;
 
 export function register(command: Command): void {
   command.addHelpText(

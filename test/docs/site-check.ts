@@ -1,4 +1,7 @@
-/** Checks the site of `npm run docs:site` in a browser: its search finds keys, and no table is clipped at 1366 pixels. */
+/**
+ * Checks the site of `npm run docs:site` in a browser: its search finds keys, no plain name is a link, and no table is
+ * clipped at 1366 pixels.
+ */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { launchBrowser } from "../support/browser.ts";
@@ -20,6 +23,7 @@ try {
   for (const name of ["index.html", ...readdirSync(new URL("documents", SITE)).map((each) => `documents/${each}`)]) {
     await page.goto(new URL(name, SITE).href);
     await page.locator(".col-content").waitFor();
+    assert.equal(await page.locator('a[href^="http://"]').count(), 0, `${name} has made a link of a plain name`);
     const excess = await page.evaluate(() => {
       for (const details of document.querySelectorAll(".tsd-typography details")) details.open = true;
       return Array.from(document.querySelectorAll("table"), (table) => table.scrollWidth - table.clientWidth);

@@ -28,9 +28,9 @@ export const CLIENT_FAULTS: readonly Fault["kind"][] = [
   "stepWall",
 ];
 
-/** An entry of the `faults` option. The test fails if it strikes in no run, unless it is `optional`. */
+/** An entry of the `faults` option. The test fails if no run injects it, unless it is `optional`. */
 export interface PlannedFault extends ScheduledFault {
-  /** The test passes even if the fault strikes in no run. */
+  /** The test passes even if no run injects the fault. */
   readonly optional?: boolean;
 }
 

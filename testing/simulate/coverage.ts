@@ -15,7 +15,7 @@ import { shortList, TestWarnings } from "../warnings/collect.ts";
 export interface Summary {
   /** The number of runs. */
   readonly runs: number;
-  /** Faults that struck. A cut that found no connection does not count. */
+  /** Faults that were injected. A cut that found no connection does not count. */
   readonly faults: number;
   /** `faults`, by kind. */
   readonly faultsByKind: Readonly<Record<string, number>>;
@@ -25,7 +25,7 @@ export interface Summary {
   readonly restarts: number;
   /** Errors and non-zero exits that ended a process, and that a fault explains. `ProcessOptions.restartAfter` has the rules. */
   readonly excusedErrors: number;
-  /** For each fault that the test itself armed, the number of runs in which it struck. */
+  /** For each fault that the test itself armed, the number of runs in which it was injected. */
   readonly armed: readonly { readonly fault: string; readonly runs: number }[];
   /** For each state declared with `sometimes()`, the number of runs that reached it. */
   readonly sometimes: Readonly<Record<string, number>>;

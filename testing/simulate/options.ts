@@ -26,7 +26,7 @@ export interface SimulateOptions<Values = unknown> extends RunOptions {
    *
    * If you set `runFor` together with `runs` or `VIVARIUM_RUNS`, the search ends at whichever limit it reaches first.
    * Even if the time is up, the kit runs your regressions and makes at least one new run. In strict mode, the test
-   * fails if the time is up before any generated fault has struck.
+   * fails if the time is up before any generated fault was injected.
    */
   readonly runFor?: Millis;
   /**
@@ -66,15 +66,15 @@ export interface SimulateOptions<Values = unknown> extends RunOptions {
    */
   readonly shrinkFor?: Millis;
   /**
-   * Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must strike.
+   * Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must be injected.
    *
    * The saved run of a regression supplies its seed, faults and generated values. All other options come from the test.
    * A new failure never overwrites a file that `regressions` names.
    *
-   * If a fault of a regression no longer strikes, the error lists the calls that the process makes now, and says how to
+   * If a fault of a regression is no longer injected, the error lists the process's present calls, and says how to
    * correct the file. The name of a call belongs in the field `passes` of the fault's trigger, and `"optional": true`
    * belongs beside its `when`. A transaction is named after its first operation, as in `multi delete /jobs/j-*`. With
-   * `VIVARIUM_REPLAY`, a fault that does not strike is only a warning.
+   * `VIVARIUM_REPLAY`, a fault that is not injected is only a warning.
    */
   readonly regressions?: readonly (string | URL)[];
   /**
@@ -90,7 +90,7 @@ export interface SimulateOptions<Values = unknown> extends RunOptions {
    * session. The one exception is a test of processes that only talk to each other, such as a service and its caller.
    *
    * Sometimes a test makes fewer runs than it asks for, because of `VIVARIUM_RUNS`, `runFor`, a shard or real servers.
-   * A fault that never struck is then only a warning, and so is a `sometimes` that never held.
+   * A fault that was never injected is then only a warning, and so is a `sometimes` that never held.
    */
   readonly strict?: boolean;
   /**

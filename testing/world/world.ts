@@ -28,7 +28,7 @@ import type { FinalCheck, Runner } from "./runner.ts";
 
 /** Options of {@link World.arm} and {@link World.loseReply}. */
 export interface ArmOptions {
-  /** The test passes even if the fault strikes in no run. */
+  /** The test passes even if no run injects the fault. */
   readonly optional?: boolean;
 }
 
@@ -195,7 +195,7 @@ export class World {
   /**
    * Resets the connections between two hosts. They can reconnect at once.
    *
-   * A `cut` strikes only if it finds a connection.
+   * A `cut` is injected only if it finds a connection.
    */
   cut(from: string, to: string): void {
     this.strike({ kind: "cut", from, to, how: "reset" });
@@ -291,11 +291,11 @@ export class World {
   fail(property: string, error: unknown): void {
     this.runner.fail(property, error);
   }
-  /** Arms a fault that need not strike. */
+  /** Arms a fault that need not be injected. */
   schedule(scheduled: ScheduledFault, isGenerated: boolean = false): void {
     this.runner.schedule(scheduled, isGenerated);
   }
-  /** Arms a fault that must strike in some run. `site` identifies it across runs. */
+  /** Arms a fault that must be injected in some run. `site` identifies it across runs. */
   scheduleTracked(planned: PlannedFault, site: string): void {
     this.runner.scheduleTracked(planned, site);
   }
