@@ -318,7 +318,8 @@ fullTest("the manual's Jest test works in a new project, also as TypeScript", { 
   write("lock.test.js", source);
   expect(must(jest(JEST_RUN.command)).stderr).toContain(JEST_RUN.output);
   write("lock.test.js", source.replace(" && lock.held", ""));
-  expect(jest(JEST_RUN.command).stderr).toMatch(/mutual exclusion is violated[^]*VIVARIUM_REPLAY/);
+  const [replay] = /VIVARIUM_REPLAY=.*/.exec(jest(JEST_RUN.command).stderr)!;
+  expect(jest(replay).stderr).toContain("mutual exclusion is violated");
 
   const typed = source
     .replace(/const (.*) = require\((.*)\)/g, "import $1 from $2")

@@ -1,16 +1,49 @@
 /**
- * The options with which vitest or jest has found this test. Neither passes them to its workers, so they are read from
- * the command line of the runner's main process.
+ * The options with which vitest or jest has found and loaded this test. Neither passes them to its workers, so they are
+ * read from the command line of the runner's main process.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 
 type Runner = "vitest" | "jest";
 
-/** By the number of values that they take. */
-const KEPT: Readonly<Record<Runner, { readonly one: readonly string[]; readonly many: readonly string[] }>> = {
-  vitest: { one: ["--config", "-c", "--root", "-r", "--dir", "--project", "--workspace"], many: [] },
-  jest: { one: ["--config", "-c", "--rootDir"], many: ["--projects", "--selectProjects", "--roots"] },
+/** The options that decide which files run and how they load, by the number of values that they take. */
+const KEPT: Readonly<Record<Runner, Readonly<Record<"none" | "one" | "many", readonly string[]>>>> = {
+  vitest: {
+    none: ["--globals", "--dom"],
+    one: ["--config", "-c", "--root", "-r", "--dir", "--project", "--workspace", "--environment", "--mode"],
+    many: [],
+  },
+  jest: {
+    none: [],
+    one: [
+      "--config",
+      "-c",
+      "--rootDir",
+      "--preset",
+      "--transform",
+      "--moduleNameMapper",
+      "--resolver",
+      "--env",
+      "--testEnvironment",
+      "--globals",
+      "--globalSetup",
+      "--globalTeardown",
+    ],
+    many: [
+      "--projects",
+      "--selectProjects",
+      "--roots",
+      "--testMatch",
+      "--testRegex",
+      "--transformIgnorePatterns",
+      "--modulePaths",
+      "--moduleDirectories",
+      "--moduleFileExtensions",
+      "--setupFiles",
+      "--setupFilesAfterEnv",
+    ],
+  },
 };
 const PS_TIMEOUT_MS = 2000;
 
@@ -34,7 +67,7 @@ export function runnerOptions(runner: Runner): string[] {
 export function optionsIn(command: readonly string[], runner: Runner): string[] | undefined {
   const start = command.findIndex((word) => new RegExp(`(^|[/\\\\])${runner}(\\.[cm]?js)?$`).test(word));
   if (start < 0) return undefined;
-  const { one, many } = KEPT[runner];
+  const { none, one, many } = KEPT[runner];
   const kept: string[] = [];
   let valuesLeft = 0;
   for (const word of command.slice(start + 1)) {
@@ -42,7 +75,7 @@ export function optionsIn(command: readonly string[], runner: Runner): string[] 
     if (word.startsWith("-")) {
       const [name = "", value] = word.split("=");
       valuesLeft = many.includes(name) ? Infinity : Number(one.includes(name) && value === undefined);
-      if (one.includes(name) || many.includes(name)) kept.push(word);
+      if ([...none, ...one, ...many].includes(name)) kept.push(word);
     } else if (valuesLeft-- > 0) kept.push(word);
   }
   return kept;

@@ -32,6 +32,9 @@ test.each([
   ["jest", "node bin/jest.js -i --config e2e.json lock -t x", "--config e2e.json"],
   ["jest", "jest --selectProjects a b --ci --rootDir=app lock", "--selectProjects a b --rootDir=app"],
   ["vitest", "node .bin/vitest run --project a --project=b -r app lock --bail 1", "--project a --project=b -r app"],
+  ["jest", "jest --preset vivarium lock", "--preset vivarium"],
+  ["jest", "jest --env=node --setupFiles a.js b.js --ci", "--env=node --setupFiles a.js b.js"],
+  ["vitest", "vitest run --globals lock --environment jsdom", "--globals --environment jsdom"],
   ["vitest", "tsc --project . && vitest run && eslint -c rules.js", ""],
   ["vitest", "node vitest/dist/workers/forks.js", undefined],
 ])("of the %s command %s, a replay keeps: %s", (runner, command, kept) => {
