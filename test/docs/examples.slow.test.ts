@@ -4,16 +4,7 @@
  */
 import type { ChildProcess } from "node:child_process";
 import { execFile, spawn } from "node:child_process";
-import {
-  chmodSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -44,7 +35,7 @@ const SCRIPTS = (
   }
 ).scripts;
 
-/** A new working directory for each page, with the files that the page creates and an npx that finds the build. */
+/** A new working directory for each page, with the files that the page creates and a vivarium and npx that run the build. */
 let place: string;
 let port = 0;
 /** A page with such a block gets a server. */
@@ -62,8 +53,9 @@ for (const page of PAGES) {
   describe(page, () => {
     beforeAll(async () => {
       place = realpathSync(mkdtempSync(path.join(tmpdir(), "vivarium-docs-")));
-      writeFileSync(path.join(place, "npx"), `#!/bin/sh\nshift\nexec "${process.execPath}" "${COMMAND}" "$@"\n`);
-      chmodSync(path.join(place, "npx"), 0o755);
+      const start = `exec "${process.execPath}" "${COMMAND}" "$@"\n`;
+      writeFileSync(path.join(place, "vivarium"), `#!/bin/sh\n${start}`, { mode: 0o755 });
+      writeFileSync(path.join(place, "npx"), `#!/bin/sh\nshift\n${start}`, { mode: 0o755 });
       const needsServer = runnable.some(({ text }) => USES_SERVER.test(text));
       const started = needsServer ? await serve(["--port", "0", "--data", "data"]) : undefined;
       port = started?.port ?? 2181;
