@@ -1,5 +1,6 @@
 /** Each piece of advice is safe if the other members are the ones that have lost their data. */
 import { expect, test } from "vitest";
+import { cite } from "../../../../core/base/manual.ts";
 import { packZxid as z } from "../../../../core/base/zxid.ts";
 import { QuorumConfig } from "../../../../core/quorum/config.ts";
 import { QuorumView } from "../../../../core/quorum/view.ts";
@@ -87,7 +88,9 @@ test("of two ensembles, no single command chooses one, even if the other has no 
     expect(advice!.reason).toMatch(/no answer from server 4.*--copy a:0x100000007".*--copy b:0x10000005a"/);
   }
   expect(adviceFor({ voters: [{ ...emptied(1), ensemble: OLD }], apart: others })!.reason).not.toContain("--copy a:");
-  expect(adviceFor({ voters: empty, apart: [intact(4, z(1, 7))] }, 2)!.reason).toMatch(/server 4, follow "Seed/);
+  expect(adviceFor({ voters: empty, apart: [intact(4, z(1, 7))] }, 2)!.reason).toMatch(
+    `server 4, follow ${cite("offlineRestore")}`,
+  );
 });
 
 const [ONE, FORK] = [intact(1, z(1, 7)), { ...OLD, id: 9, spanIds: [9], isFork: true }];
