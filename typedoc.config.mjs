@@ -1,6 +1,6 @@
 /** `npm run docs:api`: the API reference, built from the published declarations. An undocumented export is an error. */
 import { readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 
 const { exports } = JSON.parse(readFileSync("package.json", "utf8"));
 const SUBPATHS = "connect client recipes testing testing/fast-check torture sim check scenarios".split(" ");
@@ -51,7 +51,8 @@ function vivarium(app) {
 }
 
 export default {
-  entryPoints: [...NAMES.keys()],
+  // With relative paths, TypeDoc fails in a checkout whose own path has parentheses.
+  entryPoints: Array.from(NAMES.keys(), (file) => resolve(file).replaceAll("\\", "/")),
   tsconfig: "tsconfig.api.json",
   plugin: [vivarium],
   readme: "none",
