@@ -48,7 +48,7 @@ Ports are on 127.0.0.1. With the default ones clients connect to 2181, 2182, …
 talk to each other on 2888, … and 3888, …; AdminServers are on 8181, ….
 The directory of server 1 is data/ensemble/server-1: its zoo.cfg, server.log and data.
 
-To see a fail-over, kill the leader:  ${killCommand("PID")}`,
+Once the servers are ready, it prints a command that kills the leader, to show a fail-over.`,
     )
     .action(async (options: EnsembleOptions) => {
       process.exitCode = await runEnsemble(options);
