@@ -3,7 +3,7 @@ import { describeError, isError, ProcessExit } from "../base/errors.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { kindOfText } from "../runtime/points.ts";
 import { warning } from "../warnings/warning.ts";
-import type { Warning } from "../warnings/warning.ts";
+import type { ReplayStop, Warning } from "../warnings/warning.ts";
 
 /** The property of a saved run that shows such an error. */
 export const EXPLAINED = "every error is explained";
@@ -18,7 +18,13 @@ interface HiddenError {
   readonly facts: string | undefined;
 }
 
-export function describeHidden({ process, role, thrown, culprit, facts }: HiddenError): Warning {
+export function describeHidden({
+  process,
+  role,
+  thrown,
+  culprit,
+  facts,
+}: HiddenError): Warning & { readonly stop: ReplayStop } {
   const error = describeWithin(thrown, culprit);
   const place = [culprit, thrown].map((one) => placeIn(isError(one) ? (one.stack ?? "") : "")).find(Boolean);
   const when = facts === undefined ? "without any fault, and restartAfter hid it" : `${facts}, and was restarted`;
@@ -27,8 +33,8 @@ export function describeHidden({ process, role, thrown, culprit, facts }: Hidden
   const { code } = Object(culprit) as { readonly code?: unknown };
   const key = place === undefined ? `${role} ${kindOfText(error)}` : `${place} ${String(code)}`;
   const worded = (when: string): Warning => warning(id, { name: process, when, error, place }, key);
-  const formerText = facts && worded("of an error that no fault explains, and was restarted").text;
-  return { ...worded(when), error, formerText };
+  const formerly = facts === undefined ? [] : [worded("of an error that no fault explains, and was restarted")];
+  return { ...worded(when), stop: { property: EXPLAINED, what: error }, formerly };
 }
 
 /** Describes `thrown` so that its part `culprit` shows. */

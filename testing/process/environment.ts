@@ -135,7 +135,10 @@ export function environmentOf(
       return process.sleep(delay);
     },
     load: async <T>(module: string | URL) => (await modulesOf(process).importEntry(resolveEntry(module))) as T,
-    now: () => process.now,
+    now() {
+      process.noteClockReading();
+      return process.now;
+    },
     random: () => randomOf(process),
   };
 }

@@ -6,6 +6,7 @@ import { running } from "../runtime/process-actor.ts";
 import { TEST } from "../process/simulated-process.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
 import { overlapOf } from "../../sim/checkers/mutual-exclusion.ts";
+import { VERDICT } from "../findings/excuses.ts";
 import { Truth } from "../findings/truth.ts";
 import { ONE_AT_A_TIME } from "../base/violation.ts";
 import type { World } from "../world/world.ts";
@@ -91,7 +92,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
     });
     const overlap = overlapOf(holders, grace, (kinds) => world.observe(() => truth.of(fits(kinds))));
     if (overlap !== undefined)
-      world.runner.reportViolation(fits === isAlone ? ONE_AT_A_TIME + name : name, overlap, "safety");
+      world.runner.reportViolation(fits === isAlone ? ONE_AT_A_TIME + name : name, overlap, VERDICT);
   };
   world.watch(checkOverlap);
   return {

@@ -46,7 +46,7 @@ export interface SavedRun {
   /** For the same case, the runs that shrinking the values took, and the index of the example that it began with. */
   readonly shrinkRuns?: number;
   readonly example?: number;
-  /** The failure as it was recorded. Absent in format 1. */
+  /** The failure as it was recorded. Absent in format 1. The run of a warning has an empty `hash`. */
   readonly failure?: { readonly build: string; readonly what: string; readonly at: number; readonly hash: string };
 }
 
@@ -94,17 +94,23 @@ function build(): string {
   return `${VERSION}+${fingerprint}`;
 }
 
+/** The run of a warning has no `hash`, because it was recorded to its end, and its replay stops at the failure. */
 export function failureOf(
   { what, at }: Pick<Violation, "what" | "at">,
-  hash: number,
+  hash: number | undefined,
 ): NonNullable<SavedRun["failure"]> {
-  return { build: build(), what, at, hash: hash.toString(16) };
+  return { build: build(), what, at, hash: hash?.toString(16) ?? "" };
+}
+
+/** Before 0.9.0, only its property marked such a run. */
+export function isOfWarning({ property, failure }: SavedRun): boolean {
+  return failure?.hash === "" || property === EXPLAINED;
 }
 
 /** Returns the file's path, which is none of `keep`. */
 export function saveRun(run: SavedRun, source?: string, keep: readonly string[] = []): string {
   // The run of a warning must not replace a saved failure with the same seed.
-  const stem = `${pathOf(run, source)}${run.property === EXPLAINED ? "-warning" : ""}`;
+  const stem = `${pathOf(run, source)}${isOfWarning(run) ? "-warning" : ""}`;
   let file = `${stem}.json`;
   for (let nth = 2; keep.some((kept) => path.relative(kept, file) === ""); nth++) file = `${stem}-${nth}.json`;
   mkdirSync(DIRECTORY, { recursive: true });
@@ -160,10 +166,10 @@ export function isOfOtherBuild({ failure }: SavedRun): boolean {
 }
 
 /** Says whether the saved failure reproduced, and whether and why the run differs. */
-export function compareWithSaved({ property, failure }: SavedRun, { violation, hash }: Outcome): string {
+export function compareWithSaved(saved: SavedRun, { violation, hash }: Outcome): string {
+  const { property, failure } = saved;
   const outcome = `The recorded failure ${violation?.property === property ? "reproduced" : "did NOT reproduce"}: ${property}.`;
-  // The run of a warning was recorded to its end, and its replay stops at the error.
-  if (failure === undefined || property === EXPLAINED) return outcome;
+  if (failure === undefined || isOfWarning(saved)) return outcome;
   if (failure.hash === hash.toString(16)) return `${outcome} The run is identical to the recorded one.`;
   const why =
     failure.build === build()

@@ -5,14 +5,13 @@
  * report failures in `eventually` or a wait, those that the test expects with `toThrow`, `throws` or `rejects`, or
  * those of node:assert in an installed package.
  */
-import { stripVTControlCharacters } from "node:util";
 import type { Runner } from "../world/runner.ts";
 import { failedAssertions } from "../runners/failed-assertions.ts";
 import { placeIn } from "../runtime/origin.ts";
+import { VERDICT } from "../findings/excuses.ts";
 import { EXPLAINED, isSameError } from "../findings/hidden-errors.ts";
+import { excerptOf } from "../warnings/excerpt.ts";
 import { warning } from "../warnings/warning.ts";
-
-const MESSAGE_MAX = 200;
 
 /** Call it at the end of a run that has passed so far. */
 export function reportDroppedAssertions({ backend, coverage }: Runner): void {
@@ -21,7 +20,7 @@ export function reportDroppedAssertions({ backend, coverage }: Runner): void {
     const facts = { name: process, error: describe(error), place };
     coverage.warnings.add({
       ...warning("dropped-assertion", facts, `dropped ${place ?? process}`),
-      error: facts.error,
+      stop: { property: EXPLAINED, what: facts.error },
     });
   }
 }
@@ -32,12 +31,10 @@ export function stopAtSavedAssertion(runner: Runner): void {
   if (fatalError === undefined) return;
   runner.watch(() => {
     for (const error of failedAssertions(runner.backend.runtime.id).keys())
-      if (isSameError(describe(error), fatalError)) runner.fail(EXPLAINED, error);
+      if (isSameError(describe(error), fatalError)) runner.fail(EXPLAINED, error, VERDICT);
   });
 }
 
-/** In one line, because the option `intended` matches the first line of a warning. */
 function describe({ name, message }: Error): string {
-  const line = stripVTControlCharacters(message).replace(/\s+/g, " ").trim();
-  return `${name}: ${line.slice(0, MESSAGE_MAX)}${line.length > MESSAGE_MAX ? "…" : ""}`;
+  return `${name}: ${excerptOf(message)}`;
 }

@@ -5,6 +5,7 @@
 import { types } from "node:util";
 import type { Millis } from "../../core/actor.ts";
 import { describeError } from "../base/errors.ts";
+import { FINAL, VERDICT } from "../findings/excuses.ts";
 import type { FinalCheck, Runner } from "../world/runner.ts";
 import type { Evidence } from "../state/tree-reads.ts";
 
@@ -42,9 +43,8 @@ export async function outlastAbandonedSessions(runner: Runner): Promise<void> {
 /** Repeats the checks of histories, which grow while daemons keep running. An excused failure does not hide them. */
 export function checkHistories(runner: Runner): void {
   for (const { property, missing, isHistory } of runner.finalChecks) {
-    const isOpen = runner.violation === undefined || runner.isViolationExcused;
-    const what = isHistory === true && isOpen ? runner.observe(missing) : undefined;
-    if (typeof what === "string") runner.violate({ property, what }, undefined, "safety");
+    const what = isHistory === true && !runner.hasFailed ? runner.observe(missing) : undefined;
+    if (typeof what === "string") runner.violate({ property, what }, undefined, VERDICT);
   }
 }
 
@@ -154,7 +154,7 @@ class PolledCheck {
     this.#runner.violate(
       { property, what, ...(this.#error !== undefined && { error: this.#error }) },
       isHistory ? undefined : this.#evidence,
-      isHistory ? "safety" : "final",
+      isHistory ? VERDICT : FINAL,
     );
     return true;
   }

@@ -1,94 +1,109 @@
-/**
- * Correct code may give up in a generated outage, so its failure then becomes a warning. Each outage has its rule:
- *
- * - In the long outage, from the end of the ordinary fault period until the end of the recovery, time alone decides.
- * - At other times in an outage of the ensemble, the outage has to explain the error of a process.
- * - The outage for a `setTimeout` of a module excuses ordinary errors, because tests from before 0.6 do not expect it.
- *
- * An outage explains only an ordinary error or the timeout of a wait, and only until a server has answered the process.
- */
-import { stripVTControlCharacters } from "node:util";
+/** Words the warnings for the failures that an outage has excused. findings/excuses.ts decides which those are. */
 import type { Runner } from "../world/runner.ts";
 import { TEST } from "../process/simulated-process.ts";
-import { Circumstances } from "../findings/circumstances.ts";
-import { chainOf, isAssertion, isBug, isTimeoutOfWait } from "../base/errors.ts";
-import type { Violation } from "../base/violation.ts";
-import { unexplainedIn } from "../findings/explained.ts";
-import type { Facts, Warning } from "../warnings/warning.ts";
+import { isAssertion, isBug, isError } from "../base/errors.ts";
+import { wordingOf } from "../base/violation.ts";
+import type { Excuse, Failure } from "../findings/excuses.ts";
+import { placeIn } from "../runtime/origin.ts";
+import { quoteOf } from "../warnings/answers.ts";
+import { excerptOf, inOneLine } from "../warnings/excerpt.ts";
+import type { Facts, Quotes, Warning, Wording } from "../warnings/warning.ts";
 import { warning } from "../warnings/warning.ts";
-import type { Supervisor } from "../world/supervisor.ts";
 import { reportDroppedAssertions } from "./dropped-assertions.ts";
 
-const ENDED = "ended without its final checks";
-
-/** Reports the conditions that were false in the long outage. They have not ended the run. */
-export function reportExcusedConditions(runner: Runner): void {
-  for (const violation of runner.excusedConditions.values())
-    runner.coverage.warnings.add(excusedCheck(runner, violation, runner.isViolationExcused ? ENDED : "went on"));
-}
-
-/** True if the run's violation is excused, and has become a warning. */
-export function reportGivingUp(runner: Runner): boolean {
-  const { violation, coverage } = runner;
-  const excuse = violation && excuseFor(runner, violation);
-  if (excuse === undefined) return false;
-  coverage.warnings.add(excuse);
+/** Call it at the end of a run. */
+export function reportExcused(runner: Runner): void {
+  const { failure, coverage } = runner;
+  for (const condition of runner.excusedConditions.values()) coverage.warnings.add(undecided(runner, condition));
+  if (failure?.excuse === undefined) return;
+  coverage.warnings.add(warningFor(runner, failure, failure.excuse));
   reportDroppedAssertions(runner);
-  return true;
 }
 
-function excuseFor(runner: Runner, violation: Violation): Warning | undefined {
-  const { error, what } = violation;
-  const failed = "error" in violation ? supervisorIn(runner, violation) : undefined;
-  if (failed === undefined) return runner.isViolationExcused ? excusedCheck(runner, violation, ENDED) : undefined;
-
-  const { name, options } = failed.process;
-  const key = `${failed.role} gave up`;
-  const restartAfter = name === TEST || isBug(error) || options.restartAfter !== undefined ? undefined : "restartAfter";
-  const { coverage, timeouts } = runner;
-  const faultPeriod = coverage.timing.period.isExplicit ? "a shorter faultPeriod" : "faultPeriod";
-  const facts = { name, error: what, ended: ENDED, restartAfter, faultPeriod, needed: undefined, without: undefined };
-  if (isExplainedByOutage(runner, failed, violation)) return gaveUp(facts, key);
-  if (runner.isViolationExcused)
-    return isAssertion(error)
-      ? excusedCheck(runner, violation, ENDED)
-      : gaveUp({ ...facts, ...periodsOf(runner) }, key);
-  if (timeouts.moduleOutage === undefined || name === TEST || isBug(error)) return undefined;
-  const timer = `${timeouts.moduleOutage.passes} in ${timeouts.moduleOutage.process}`;
-  return warning("gave-up-at-timeout", { name, timer, error: what }, key);
+function warningFor(runner: Runner, failure: Failure, excuse: Excuse): Warning {
+  if (excuse.kind === "undecided") return undecided(runner, failure);
+  const key = `${runner.supervisorOf(excuse.process).role} gave up`;
+  const facts = factsOfGivingUp(runner, failure);
+  if (excuse.kind === "gave up") return { ...warning("gave-up", facts, key), formerly: [withAllAdvice(facts)] };
+  const timer = `${excuse.timer.passes} in ${excuse.timer.process}`;
+  return warning("gave-up-at-timeout", { ...facts, timer }, key);
 }
 
-function supervisorIn({ supervisors }: Runner, { property }: Violation): Supervisor | undefined {
-  return supervisors.find(({ process }) => property === `${process.name} fails`);
+function factsOfGivingUp(runner: Runner, { violation, source }: Failure): Facts<"gave-up"> {
+  const process = source.kind === "process" ? runner.supervisorOf(source.actor.name).process : undefined;
+  const lacksRestart = process !== undefined && process.name !== TEST && process.options.restartAfter === undefined;
+  return {
+    name: process?.name ?? `The check "${violation.property}"`,
+    error: violation.what,
+    ended: describeEnd(runner),
+    restartAfter: lacksRestart && !isBug(violation.error) ? "restartAfter" : undefined,
+    faultPeriod: runner.coverage.timing.period.isExplicit ? "a shorter faultPeriod" : "faultPeriod",
+  };
 }
 
-function isExplainedByOutage(runner: Runner, { process }: Supervisor, { error, at }: Violation): boolean {
-  const { outage, outageUntil } = runner.coverage.timing;
-  if (outage === undefined || at > outageUntil) return false;
-  const circumstances = new Circumstances(runner, process.actor!, false);
-  return isBug(error)
-    ? circumstances.isCutOff && chainOf(error).some(isTimeoutOfWait)
-    : unexplainedIn(error, circumstances).length === 0;
-}
-
-/** An assertion or a property may have found a bug after all, so its warning fails `failOnWarning`. */
-function excusedCheck(runner: Runner, violation: Violation, ended: string): Warning {
-  const failed = supervisorIn(runner, violation);
-  const name = failed?.process.name ?? `The check "${violation.property}"`;
-  // The option `intended` matches the first line of a warning.
-  const error = stripVTControlCharacters(violation.what).replace(/\s+/g, " ").trim();
-  const facts = { name, error, ended, restartAfter: undefined, faultPeriod: "faultPeriod", ...periodsOf(runner) };
-  return { ...gaveUp(facts, `${failed?.role ?? name} gave up`), level: "slip" };
-}
-
-/** The values of `faultPeriod` with which the failure counts, and with which there is no long outage. */
-function periodsOf({ coverage }: Runner): Pick<Facts<"gave-up">, "needed" | "without"> {
-  const { periodWith, periodWithout } = coverage.timing.longOutage!;
-  return { needed: periodWith, without: periodWithout };
+function describeEnd({ failure }: Runner): string {
+  return failure?.excuse === undefined ? "went on" : "ended without its final checks";
 }
 
 /** An entry of `intended` may quote advice that does not apply to this process. */
-function gaveUp(facts: Facts<"gave-up">, key: string): Warning {
-  const general = warning("gave-up", { ...facts, restartAfter: "restartAfter", faultPeriod: "faultPeriod" });
-  return { ...warning("gave-up", facts, key), formerText: general.text };
+function withAllAdvice(facts: Facts<"gave-up">): Wording {
+  return warning("gave-up", { ...facts, restartAfter: "restartAfter", faultPeriod: "faultPeriod" });
+}
+
+interface Described {
+  readonly failure: string;
+  readonly subject: string;
+  readonly key: string;
+  readonly quotes: Quotes;
+}
+
+function undecided(runner: Runner, failure: Failure): Warning {
+  const { source, violation } = failure;
+  const { property, what, at } = violation;
+  const place = placeOf(failure);
+  const { key, quotes, ...facts } =
+    source.kind === "process" ? describeProcess(source.actor.name, what, place) : describeCheck(failure);
+  return {
+    ...warning("undecided", { ...facts, place, ended: describeEnd(runner) }, `undecided ${key}`),
+    quotes,
+    stop: { property, what, at },
+    formerly: formerWordingsOf(runner, failure),
+  };
+}
+
+function describeProcess(name: string, what: string, place: string | undefined): Described {
+  const failure = excerptOf(what);
+  const subject = name === TEST ? "The body" : name;
+  const quotes = { narrow: quoteOf(`Undecided: ${failure}`), wide: `${subject} failed in a long outage` };
+  return { failure, subject, key: place ?? name, quotes };
+}
+
+function describeCheck({ violation }: Failure): Described {
+  const { invariant, what } = wordingOf(violation);
+  const name = inOneLine(invariant);
+  const quote = `Undecided: ${name}:`;
+  const quotes = { narrow: quote, wide: quote };
+  return { failure: `${name}: ${excerptOf(what)}`, subject: "This check", key: `check ${name}`, quotes };
+}
+
+/** Where the error was thrown, or else where the condition was declared. */
+function placeOf({ violation: { error }, source }: Failure): string | undefined {
+  const thrown = isError(error) ? error.stack : undefined;
+  const declared = source.kind === "condition" ? source.declared?.stack : undefined;
+  return placeIn(thrown ?? "") ?? placeIn(declared ?? "");
+}
+
+/** In 0.8.0, an undecided failure had the warning `gave-up`, with two more sentences. */
+function formerWordingsOf(runner: Runner, failure: Failure): Wording[] {
+  const { periodWith, periodWithout } = runner.coverage.timing.longOutage ?? {};
+  const counts = ` With an explicit faultPeriod, such as faultPeriod: ${periodWith}, assertions, properties and unexplained errors count in this outage, and fail the test.`;
+  const leavesOut =
+    periodWithout === undefined ? "" : ` With faultPeriod: ${periodWithout}, the test leaves this outage out.`;
+  const { what, error } = failure.violation;
+  const isOrdinary = failure.source.kind === "process" && !isAssertion(error);
+  const facts = { ...factsOfGivingUp(runner, failure), error: isOrdinary ? what : inOneLine(what) };
+  return [warning("gave-up", facts), withAllAdvice(facts)].map((one) => ({
+    ...one,
+    text: one.text + counts + leavesOut,
+  }));
 }

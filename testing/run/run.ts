@@ -13,7 +13,8 @@ import { scaled } from "../faults/faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
 import { matchKnown } from "../base/known.ts";
 import { reportDroppedAssertions, stopAtSavedAssertion } from "./dropped-assertions.ts";
-import { reportExcusedConditions, reportGivingUp } from "./giving-up.ts";
+import { FINAL } from "../findings/excuses.ts";
+import { reportExcused } from "./giving-up.ts";
 import { reportUnfinished } from "./unfinished.ts";
 import { armSchedule, isDrawn } from "./schedule.ts";
 import { catchUncaught } from "../runtime/uncaught.ts";
@@ -109,6 +110,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   [timing.from, timing.lastStart] = [runner.now, 0];
   const isExplicit = (plan.faultPeriod ?? plan.troubleFor) !== undefined;
   timing.period = { length: faultPeriod, ordinary: runner.scaled(FAULT_PERIOD), isExplicit };
+  if (drawn && isExplicit && faultPeriod < Infinity) timing.generatedUntil = timing.from + faultPeriod;
   const faults = armSchedule(runner, drawn, runner.now + faultPeriod);
   const isIdle = (): boolean => isDone() && (faultPeriod === Infinity || !hasServices());
   const endedEarly = (await runner.pass(faultPeriod, isIdle)) || (await letFaultsEnd(runner, isIdle));
@@ -123,7 +125,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
       runner.reportViolation(
         LIVENESS,
         `${busy.join(", ")} ${verb} not finished ${doneWithin} ms after the last fault`,
-        "final",
+        FINAL,
       );
     }
   }
@@ -135,7 +137,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
     await outlastAbandonedSessions(runner);
   if (runner.violation === undefined && hasServices()) await recover(runner, doneWithin);
   await recheckConditions(runner);
-  if (runner.isViolationExcused) checkHistories(runner);
+  if (runner.failure?.excuse !== undefined) checkHistories(runner);
   if (runner.violation === undefined) checkExpectations(runner);
   if (runner.violation === undefined) {
     runner.requireHosts();
@@ -153,11 +155,11 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   for (const { process, role, hasReturnedFalse } of runner.supervisors)
     if (hasReturnedFalse && !process.isAwaited)
       coverage.warnings.raise("returned-false", process, `${role} returned false`);
-  reportExcusedConditions(runner);
+  reportExcused(runner);
   coverage.contacts.note(runner);
   coverage.known = runner.violation && matchKnown(plan.known ?? [], runner.violation);
   if (coverage.known !== undefined && !coverage.hasFaults) coverage.warnings.raise("known-without-fault", coverage);
-  const violation = coverage.known === undefined && !reportGivingUp(runner) ? runner.violation : undefined;
+  const violation = coverage.known === undefined && runner.hasFailed ? runner.violation : undefined;
   return { violation, faults, drawn, lasted: runner.now, coverage };
 }
 
@@ -206,7 +208,7 @@ function hasNothingLeft({ process: { name, ended, actor }, isService, isFinished
 /** The conditions that the long outage has excused count again after the recovery, so the run lasts until then. */
 async function recheckConditions(runner: Runner): Promise<void> {
   if (runner.violation !== undefined || runner.excusedConditions.size === 0) return;
-  await runner.pass(Math.max(0, runner.recoveredAt + 1 - runner.now));
+  await runner.pass(Math.max(0, runner.excuses.recoveredAt + 1 - runner.now));
   runner.look();
 }
 
@@ -225,7 +227,7 @@ async function recover(runner: Runner, within: Millis): Promise<void> {
       runner.reportViolation(
         `${process.name} fails`,
         `it crashes at every start, even without faults: ${process.failure}`,
-        "final",
+        FINAL,
       );
   }
   checkHistories(runner);

@@ -1,5 +1,6 @@
 /** Reports each `expect` that has checked nothing: it has no matcher, or the run has ended before it. */
 import type { Runner } from "../world/runner.ts";
+import { FINAL } from "../findings/excuses.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { mayBeCalledAt } from "../syntax/calls.ts";
 import type { Expectation } from "../runners/expectation.ts";
@@ -13,7 +14,7 @@ export function checkExpectations(runner: Runner): void {
     try {
       for (const check of pollChecks) check();
     } catch (error) {
-      runner.fail(`${process.name} fails`, error, "final");
+      runner.fail(`${process.name} fails`, error, FINAL);
     }
     if (isPending) reportPending(runner, expectation);
     if (isPending || pollChecks.length > 0) continue;
@@ -38,7 +39,7 @@ function reportPending(runner: Runner, expectation: Expectation): void {
   const place = placeOf(expectation);
   const pending = warning("pending-expect", { promise, matcher, place }, `expect ${place ?? process.name}`);
   // Such a test fails under vitest without the kit too, but passes under jest.
-  if (isDetached) runner.fail(`${process.name} fails`, new Error(pending.text), "final");
+  if (isDetached) runner.fail(`${process.name} fails`, new Error(pending.text), FINAL);
   else process.warnings.add(pending);
 }
 

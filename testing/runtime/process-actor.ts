@@ -185,7 +185,11 @@ export class ProcessActor implements Actor {
   /** Reads a clock for user code. Throws in a busy-wait loop, which would never end. */
   readClock(which: "now" | "wall"): Millis {
     if (which === "wall") this.#runtime.onWallReading?.(this);
+    this.noteClockReading();
     return this.readings.read(which);
+  }
+  noteClockReading(): void {
+    this.#runtime.clockReadings++;
   }
 
   /** Descriptions of the handles and timers that would keep a Node process running. */

@@ -87,6 +87,8 @@ export class Runtime<Process extends RunningProcess> {
   tracesAllSleeps = false;
   /** Open HTTP/2 sessions. */
   nativeSessions = 0;
+  /** Counts the readings of any clock by the test and its code. A recipe's check of its lease is not one of them. */
+  clockReadings = 0;
   /** Counts the writes to sockets. */
   writes = 0;
   /** The processes that have run since the checks last looked. */

@@ -8,7 +8,7 @@ import { EXPLAINED } from "../findings/hidden-errors.ts";
 import { muted } from "../report/console-output.ts";
 import { findLatencySeed, replay } from "../report/explain.ts";
 import type { SavedRun } from "../report/saved-run.ts";
-import { decodeValues, isOfOtherBuild, readRun } from "../report/saved-run.ts";
+import { decodeValues, isOfOtherBuild, isOfWarning, readRun } from "../report/saved-run.ts";
 import { SimulationError } from "../report/simulation-error.ts";
 import type { Body, Outcome } from "../run/run.ts";
 import type { RunPlan } from "../state/plan.ts";
@@ -44,10 +44,11 @@ export function planOf(plan: Omit<RunPlan, "seed">, saved: SavedRun): RunPlan & 
 function worldOf(saved: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
   const { version = 1, learnedPeriod, property, failure } = saved;
   const isBefore4 = version < 4;
+  const mayBeExcused = isOfWarning(saved) || isOfOtherBuild(saved);
   return {
     learnedPeriod,
     fatalError: property === EXPLAINED ? failure?.what : undefined,
-    recorded: failure !== undefined && isOfOtherBuild(saved) ? { property, at: failure.at } : undefined,
+    recorded: failure !== undefined && mayBeExcused ? { property, at: failure.at } : undefined,
     jobsOnly: version === 1,
     keepsContainers: version < 3,
     earlierTcp: isBefore4,

@@ -18,7 +18,7 @@ import type { Found, Subject } from "../search/values.ts";
 import { bodyWith, runSeed, SHRINK_RUNS } from "../search/values.ts";
 import type { RunningTest } from "../base/settings.ts";
 import { replayCommand } from "../report/replay-command.ts";
-import { EXPLAINED } from "../findings/hidden-errors.ts";
+import type { ReplayStop } from "../warnings/warning.ts";
 
 export interface Test<Values> {
   readonly name: string;
@@ -60,7 +60,7 @@ export async function runAll<Values>(
     const result = await runSeed({ ...plan, ...next.value }, subject, observers, { mayShrink, spend: limit.spend });
     // An example of a fast-check property has values that the kit cannot save.
     const isSaved = result.outcome.violation === undefined && !isExample;
-    const save = (error: string): string => saveWarning(test, { seed, learnedPeriod }, result, error);
+    const save = (stop: ReplayStop): string => saveWarning(test, { seed, learnedPeriod }, result, stop);
     coverage.add(result.outcome.coverage, isSaved ? save : () => `It occurred with seed ${seed}.`);
     if (result.outcome.violation !== undefined)
       throw await report(test, { ...plan, seed, learnedPeriod }, result, nameOf(nth));
@@ -138,7 +138,7 @@ function saveWarning<Values>(
   { name, origin, subject: { source, example }, keep }: Test<Values>,
   { seed, learnedPeriod }: Pick<RunPlan, "seed" | "learnedPeriod">,
   { values, outcome }: Found<Values>,
-  error: string,
+  { property, what, at = outcome.lasted }: ReplayStop,
 ): string {
   const encoded = values === undefined ? undefined : encodeValues(values);
   // Generated values that cannot be saved are generated again, and are not shrunk.
@@ -146,13 +146,13 @@ function saveWarning<Values>(
   try {
     const run = {
       test: name,
-      property: EXPLAINED,
+      property,
       seed,
       drawn: outcome.drawn,
       ...(learnedPeriod !== undefined && { learnedPeriod }),
       ...(encoded === undefined ? again : { values: encoded }),
       faults: faultsToSave(outcome),
-      failure: failureOf({ what: error, at: outcome.lasted }, outcome.hash),
+      failure: failureOf({ what, at }, undefined),
     };
     const file = saveRun(run, origin?.file, keep);
     keep.push(file);

@@ -74,7 +74,7 @@ export interface RunPlan extends RunOptions, BackendOptions {
   readonly delaysFailover?: boolean;
   /** The description of an error that fails the run although its process has `restartAfter`. For the saved run of a warning. */
   readonly fatalError?: string | undefined;
-  /** The failure that another build has saved. The test has asked for that run, so the long outage does not excuse it. */
+  /** The failure that a warning or another build has saved. The test has asked for that run, so the failure counts. */
   readonly recorded?: { readonly property: string; readonly at: Millis } | undefined;
   readonly search?: RunSearch | undefined;
   /** Surrounds every run, also those that shrink or repeat a failure. */

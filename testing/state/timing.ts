@@ -55,6 +55,8 @@ export class Timing {
   from: Millis = 0;
   /** Before any fault prolongs it. */
   period: FaultPeriod = { length: Infinity, ordinary: Infinity, isExplicit: false };
+  /** The world's time until which a generated fault may last, if the test has set a period. */
+  generatedUntil: Millis = 0;
   /** The world's time when the faults first healed. */
   firstHealedAt: Millis = Infinity;
   /** The timeouts that processes set until then. */

@@ -1,7 +1,8 @@
 /** Collects the warnings of one run, and those of all runs of a test. */
 import { plural } from "../../sim/base/text.ts";
+import { describeAnswers } from "./answers.ts";
 import type { Intended } from "./intended.ts";
-import type { Facts, Warning, WarningId } from "./warning.ts";
+import type { Facts, Quotes, ReplayStop, Warning, WarningId } from "./warning.ts";
 import { warning } from "./warning.ts";
 
 const SLIPS_MAX = 10;
@@ -31,12 +32,20 @@ export class RunWarnings {
   }
 }
 
-/** Saves the run that has shown `error`, and returns a sentence on how to replay it. */
-export type SaveRun = (error: string) => string;
+/** Saves the run that has shown a failure, and returns a sentence on how to replay it. */
+export type SaveRun = (stop: ReplayStop) => string;
+
+interface Kept {
+  readonly first: Warning;
+  /** The lines on how to replay its run, if that was saved. */
+  readonly replay: readonly string[];
+  /** Of all warnings with its key, because the printed entry of `intended` has to silence them all. */
+  readonly quotes: Quotes[];
+}
 
 /** Keeps the first warning of each key that `intended` does not silence. */
 export class TestWarnings {
-  readonly #first = new Map<string, Warning>();
+  readonly #kept = new Map<string, Kept>();
   readonly #refuted = new Set<string>();
   readonly #intended: Intended;
   readonly #silenced = new Set<string>();
@@ -50,15 +59,29 @@ export class TestWarnings {
     for (const one of raised.values()) this.add(one, save);
   }
   add(one: Warning, save?: SaveRun): void {
-    const { key, text, error, lacksPlace = false } = one;
+    const { key, stop, lacksPlace = false } = one;
     if (this.#intended.silences(one)) return void this.#silenced.add(key);
-    const outranksNotice = this.#first.get(key)?.level === "notice" && one.level !== "notice";
-    if ((this.#first.has(key) && !outranksNotice) || (lacksPlace && this.#silenced.has(key))) return;
-    const replay = error && save && this.all.filter(isSlip).length < SLIPS_MAX ? `\n${save(error)}` : "";
-    this.#first.set(key, isSlip(one) ? { ...one, text: `${text} ${DECLARE}${replay}` } : one);
+    const quotes = one.quotes === undefined ? [] : [one.quotes];
+    const kept = this.#kept.get(key);
+    kept?.quotes.push(...quotes);
+    const outranksNotice = kept?.first.level === "notice" && one.level !== "notice";
+    if ((kept !== undefined && !outranksNotice) || (lacksPlace && this.#silenced.has(key))) return;
+    const replay = stop && save && this.all.filter(isSlip).length < SLIPS_MAX ? [save(stop)] : [];
+    this.#kept.set(key, { first: one, replay, quotes });
   }
   get all(): Warning[] {
-    return [...this.#first.values()].filter(({ key }) => !this.#refuted.has(key));
+    return Array.from(this.#kept.values(), (kept) => this.#withAdvice(kept)).filter(
+      ({ key }) => !this.#refuted.has(key),
+    );
+  }
+
+  #withAdvice({ first, replay, quotes }: Kept): Warning {
+    if (!isSlip(first)) return first;
+    const lines =
+      quotes.length === 0
+        ? [`${first.text} ${DECLARE}`]
+        : [first.text, ...describeAnswers(quotes, this.#intended.entries)];
+    return { ...first, text: [...lines, ...replay].join("\n") };
   }
 }
 

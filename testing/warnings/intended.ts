@@ -1,21 +1,24 @@
 /** The option `intended`, which silences the warnings that its entries match. */
 import { warning } from "./warning.ts";
-import type { Warning } from "./warning.ts";
+import type { Warning, Wording } from "./warning.ts";
 
 type Pattern = string | RegExp;
 
 export class Intended {
-  readonly #entries: readonly Pattern[];
+  readonly entries: readonly Pattern[];
   readonly #unused: Set<Pattern>;
 
   constructor(entries: readonly Pattern[] = []) {
-    this.#entries = entries;
+    this.entries = entries;
     this.#unused = new Set(entries);
   }
 
   /** `except`: an entry that does not count. */
   silences(one: Warning, except?: Pattern): boolean {
-    const matches = this.#entries.filter((entry) => entry !== except && isEntryFor(one, entry));
+    const wordings = [one, ...(one.formerly ?? [])];
+    const matches = this.entries.filter(
+      (entry) => entry !== except && wordings.some((wording) => isEntryFor(wording, entry)),
+    );
     for (const entry of matches) this.#unused.delete(entry);
     return matches.length > 0;
   }
@@ -33,10 +36,10 @@ export class Intended {
   }
 }
 
-function isEntryFor({ id, text, message, formerText = text }: Warning, entry: Pattern): boolean {
+function isEntryFor({ id, text, message }: Wording, entry: Pattern): boolean {
   // A quotation from the console may end with the id.
   const quoted = typeof entry === "string" ? entry.replace(new RegExp(` ?\\[${id}]$`), "") : entry;
-  return entry === id || [text, message, formerText].some((one) => matchFirstLine(quoted, one));
+  return entry === id || [text, message].some((one) => matchFirstLine(quoted, one));
 }
 
 /** The match must begin in the first line. The further lines of a failed assertion quote data, which may contain any text. */

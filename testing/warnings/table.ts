@@ -153,6 +153,8 @@ export const WARNINGS = {
       "Let the error behind the exit end the process instead, so that the kit can see it."],
     "gave-up-at-timeout": ["<name> gave up in an outage that was generated to outlast a <timer>: <error>. That run ended without its final checks.",
       "Pass restartAfter to world.process, or limit outages with faultPeriod."],
+    "undecided": ["Undecided: <failure>[, at <place>]. <subject> failed in a long outage of ZooKeeper, and that run <ended>. This may be a bug, or your code may give up by design.",
+      "Replay the run to decide, and add the line for your answer to the test's options."],
     "dropped-assertion": ["An assertion of <name> failed without failing the run: <error>[, at <place>]. Its error was caught, or replaced by an error in a finally block.",
       "Let it end the process, or call world.reportViolation. To wait for a state, use eventually or world.until."],
     "no-matcher": ["An expect <where> has no matcher, so it checks nothing.",
@@ -205,10 +207,10 @@ export const WARNINGS = {
     "unfired-timer": ["The run ended while <name> still had <work>. No timer of that length ever fired there.",
       "Shorten the timer in the test, or raise faultPeriod."],
   },
-  /** Fails no test. As an exception, `gave-up` is a slip if it excuses an assertion or a property. */
+  /** Fails no test. */
   notice: {
     "gave-up": ["<name> gave up in an outage of ZooKeeper: <error>. That run <ended>.",
-      "Let it wait longer[, pass <restartAfter> to world.process], or limit outages with <faultPeriod>.[ With an explicit faultPeriod, such as faultPeriod: <needed>, assertions, properties and unexplained errors count in this outage, and fail the test.][ With faultPeriod: <without>, the test leaves this outage out.]"],
+      "Let it wait longer[, pass <restartAfter> to world.process], or limit outages with <faultPeriod>."],
     "intended-unused": ["The entry <entry> of the option intended has silenced nothing.",
       "If its warning is gone, remove the entry."],
     "more-warnings": ["<count> will show once these are resolved.",

@@ -1,4 +1,5 @@
 /** Words a warning from its row of the table. */
+import type { Millis } from "../../core/actor.ts";
 import { WARNINGS } from "./table.ts";
 
 export type Level = keyof typeof WARNINGS;
@@ -16,12 +17,28 @@ export interface Warning {
   readonly message: string;
   /** The message and the remedy. */
   readonly text: string;
-  /** Its text in an earlier version, which an entry of `intended` may quote. */
-  readonly formerText?: string | undefined;
-  /** The description of an error, at which a replay of the run stops. */
-  readonly error?: string;
+  /** Its wordings in earlier versions, which an entry of `intended` may name or quote. */
+  readonly formerly?: readonly Wording[];
+  /** The failure at which a replay of the run stops. */
+  readonly stop?: ReplayStop;
+  /** Texts for `intended`: one that matches this failure, and one that matches all failures of its process or check. */
+  readonly quotes?: Quotes;
   /** Its run has not recorded the place, so an entry of `intended` that quotes the place cannot match it. */
   readonly lacksPlace?: boolean;
+}
+
+export type Wording = Pick<Warning, "id" | "message" | "text">;
+
+export interface ReplayStop {
+  readonly property: string;
+  readonly what: string;
+  /** Default: the end of the run. */
+  readonly at?: Millis;
+}
+
+export interface Quotes {
+  readonly narrow: string | RegExp;
+  readonly wide: string;
 }
 
 export const LEVELS = Object.keys(WARNINGS) as readonly Level[];

@@ -34,10 +34,11 @@ import type { Main, ProcessControl, ProcessOptions } from "../process/simulated-
 import { SimulatedProcess, TEST, validateProcess } from "../process/simulated-process.ts";
 import type { NodeSeen } from "../base/tree.ts";
 import type { ReportViolation, Violation } from "../base/violation.ts";
-import { describeError, isPrecondition, isProgrammingError } from "../base/errors.ts";
+import { describeError } from "../base/errors.ts";
 import { LIVENESS, TreeUnavailable } from "../base/violation.ts";
-import { matchKnown } from "../base/known.ts";
-import { EXPLAINED } from "../findings/hidden-errors.ts";
+import type { Failure, Source } from "../findings/excuses.ts";
+import { Excuses } from "../findings/excuses.ts";
+import type { Origin } from "../runtime/origin.ts";
 import { LongOutage } from "../state/long-outage.ts";
 import { forgetFailure } from "../runners/failed-assertions.ts";
 import { RunCoverage } from "../state/run-coverage.ts";
@@ -60,19 +61,9 @@ export interface FinalCheck {
 interface PropertyCheck {
   readonly property: string;
   readonly check: (report: ReportViolation) => void;
+  /** Undefined for a check of the kit. */
+  readonly declared: Origin | undefined;
 }
-
-/**
- * What a failure means in the long outage (run/giving-up.ts):
- * - `step`: code has failed at one point. It is excused, and ends the run;
- * - `condition`: a check that is repeated does not hold. It is excused, and the run goes on;
- * - `final`: a check at the end of the run has failed, which fails the test;
- * - `safety`: mutual exclusion or linearizability is violated. That fails the test, even after an excused failure.
- */
-type FailureKind = "step" | "condition" | "final" | "safety";
-
-/** Another build may reach the same failure so much earlier. */
-const RECORDED_DRIFT: Millis = 1000;
 
 export class Runner implements ProcessControl {
   readonly seed: number;
@@ -91,10 +82,9 @@ export class Runner implements ProcessControl {
   readonly exits: WeakSet<Fault> = new WeakSet();
   /** Of the violation, unless its text explains it, as that of a history does. */
   evidence: Evidence | undefined;
-  /** The violation has ended the run in the long outage, and does not fail the test. */
-  isViolationExcused = false;
-  /** The first failure of each condition in the long outage, by property. */
-  readonly excusedConditions: Map<string, Violation> = new Map();
+  readonly excuses: Excuses = new Excuses(this);
+  /** The first excused failure of each condition, by property. It does not end the run. */
+  readonly excusedConditions: Map<string, Failure> = new Map();
   onEnd: () => void = () => {};
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
@@ -106,7 +96,7 @@ export class Runner implements ProcessControl {
   readonly #logTriggers: LogPoints = new LogPoints();
   readonly #directories: Directories = new Directories();
   #environment: Environment | undefined;
-  #violation: Violation | undefined;
+  #failure: Failure | undefined;
   #followsCommit = false;
   #healedAt: Millis = Infinity;
 
@@ -238,7 +228,7 @@ export class Runner implements ProcessControl {
     // An invalid path would look like an empty subtree.
     requirePath(below);
     const nodes = this.backend.tree(below);
-    return this.#violation === undefined ? this.treeReads.read(below, this.now, nodes) : nodes;
+    return this.hasFailed ? nodes : this.treeReads.read(below, this.now, nodes);
   }
   watches(process?: string): readonly ActiveWatch[] {
     const owners = new Map(this.sessionsOf(process).map((session) => [session.id, session.process]));
@@ -268,40 +258,46 @@ export class Runner implements ProcessControl {
     );
     if (unknownHost !== undefined) throw new RangeError(`there is no ${unknownHost}; there are ${known.join(", ")}`);
   }
+  /** What has ended the run. An outage may excuse it. */
+  get failure(): Failure | undefined {
+    return this.#failure;
+  }
   get violation(): Violation | undefined {
-    return this.#violation;
+    return this.#failure?.violation;
   }
-  readonly reportViolation = (property: string, what: string, kind: FailureKind = "step"): void => {
-    if (running()?.isInterrupted !== true) this.violate({ property, what }, this.gatherEvidence(), kind);
-  };
-  readonly #reportCondition: ReportViolation = (property, what) => this.reportViolation(property, what, "condition");
-  violate({ property, what, ...rest }: Omit<Violation, "at">, evidence: Evidence | undefined, kind: FailureKind): void {
-    if (this.#violation !== undefined && !(this.isViolationExcused && kind === "safety")) return;
+  /** The run has a violation without an excuse. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined && this.#failure.excuse === undefined;
+  }
+  reportViolation(property: string, what: string, source: Source): void {
+    if (running()?.isInterrupted !== true) this.violate({ property, what }, this.gatherEvidence(), source);
+  }
+  violate({ property, what, ...rest }: Omit<Violation, "at">, evidence: Evidence | undefined, source: Source): void {
+    // An excused failure hides no property. Other failures may only follow from it, as in a body that awaits `done`.
+    const isProperty = source.kind === "verdict" || source.kind === "condition";
+    if (this.hasFailed || (this.#failure !== undefined && !isProperty)) return;
     const violation = { property, what, at: this.now, ...rest };
-    const isExcused = (kind === "step" || kind === "condition") && this.#excuses(violation);
-    // Its warning reports the assertion, which no code has dropped.
-    if (isExcused) forgetFailure(this.backend.runtime.id, violation.error);
-    if (isExcused && kind === "condition") {
-      if (!this.excusedConditions.has(property)) this.excusedConditions.set(property, violation);
-      return;
+    const failure = { violation, source, excuse: this.excuses.excuseFor(violation, source) };
+    if (failure.excuse !== undefined) {
+      // Its warning reports the assertion, which no code has dropped.
+      forgetFailure(this.backend.runtime.id, violation.error);
+      if (source.kind === "condition") {
+        if (!this.excusedConditions.has(property)) this.excusedConditions.set(property, failure);
+        return;
+      }
     }
-    this.#violation = violation;
-    this.isViolationExcused = isExcused;
+    this.#failure = failure;
     this.evidence = evidence;
-  }
-  /** The end of the time in which the long outage excuses failures. */
-  get recoveredAt(): Millis {
-    return this.coverage.timing.recoveredAt(this.scaled(DEFAULT_SESSION));
   }
   gatherEvidence(): Evidence {
     const { committed: zxid = Infinity, now: at, runtime } = this.backend;
     return { at, reads: this.treeReads.current, zxid, followsCommit: this.#followsCommit, ran: [...runtime.ran] };
   }
-  watch(check: (report: ReportViolation) => void, property: string = "a property"): void {
-    this.#checks.push({ property, check });
+  watch(check: (report: ReportViolation) => void, property: string = "a property", declared?: Origin): void {
+    this.#checks.push({ property, check, declared });
   }
-  watchClosely(check: (report: ReportViolation) => void, property?: string): void {
-    this.watch(check, property);
+  watchClosely(check: (report: ReportViolation) => void, property?: string, declared?: Origin): void {
+    this.watch(check, property, declared);
     this.#treeChecks.push(this.#checks.at(-1)!);
   }
   observe<T>(callback: () => T): T {
@@ -313,7 +309,8 @@ export class Runner implements ProcessControl {
       this.look();
       return this.violation !== undefined || isOver();
     });
-    if (end === "endless") this.reportViolation(LIVENESS, "the event limit was reached before the run ended");
+    if (end === "endless")
+      this.reportViolation(LIVENESS, "the event limit was reached before the run ended", { kind: "event limit" });
     return end !== "late";
   }
   abandonedSessions(): OpenSession[] {
@@ -373,8 +370,8 @@ export class Runner implements ProcessControl {
   scaled(duration: Millis): Millis {
     return scaled(duration, this.plan);
   }
-  fail(property: string, error: unknown, kind: FailureKind = "step"): void {
-    this.violate({ property, what: describeError(error), error }, this.gatherEvidence(), kind);
+  fail(property: string, error: unknown, source: Source): void {
+    this.violate({ property, what: describeError(error), error }, this.gatherEvidence(), source);
   }
   schedule({ when, fault }: ScheduledFault, isGenerated: boolean = false): void {
     if (isGenerated) this.coverage.generated.add(fault);
@@ -409,17 +406,6 @@ export class Runner implements ProcessControl {
     if (!isRestart) timing.longOutage = new LongOutage(timing.outage, timing.from, timing.period);
   }
 
-  #excuses(violation: Violation): boolean {
-    const { property, error, at } = violation;
-    if (this.coverage.timing.longOutage?.hasOutlastedPeriod(at) !== true || at > this.recoveredAt) return false;
-    const { recorded } = this.plan;
-    if (recorded?.property === property && recorded.at <= this.recoveredAt && at >= recorded.at - RECORDED_DRIFT)
-      return false;
-    // These end their run in ways of their own.
-    const isSpecial = property === EXPLAINED || isPrecondition(error) || matchKnown(this.plan.known ?? [], violation);
-    return !isSpecial && !isProgrammingError(error);
-  }
-
   /** A fault may name a role such as `leader`, but its trigger may not. */
   #noteHosts(scheduled: ScheduledFault): void {
     const hosts = hostsOf(scheduled).filter((name) => !SERVER_ROLES.includes(name));
@@ -427,15 +413,19 @@ export class Runner implements ProcessControl {
   }
 
   #runChecks(checks: readonly PropertyCheck[]): void {
-    for (const { property, check } of checks) {
-      this.treeReads.begin();
-      try {
-        this.observe(() => check(this.#reportCondition));
-      } catch (error) {
-        if (error instanceof TreeUnavailable) continue;
-        this.fail(property, error, "condition");
-      }
-    }
+    for (const check of checks) this.#runCheck(check);
     this.treeReads.begin();
+  }
+
+  #runCheck({ property, check, declared }: PropertyCheck): void {
+    const { runtime } = this.backend;
+    const { clockReadings } = runtime;
+    const source = (): Source => ({ kind: "condition", hasReadClock: runtime.clockReadings > clockReadings, declared });
+    this.treeReads.begin();
+    try {
+      this.observe(() => check((violated, what) => this.reportViolation(violated, what, source())));
+    } catch (error) {
+      if (!(error instanceof TreeUnavailable)) this.fail(property, error, source());
+    }
   }
 }

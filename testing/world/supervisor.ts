@@ -12,6 +12,8 @@ import { DEFAULT_SESSION } from "../faults/faults.ts";
 import type { Environment } from "../process/environment.ts";
 import { environmentOf } from "../process/environment.ts";
 import { Circumstances } from "../findings/circumstances.ts";
+import type { Source } from "../findings/excuses.ts";
+import { VERDICT } from "../findings/excuses.ts";
 import { unexplainedIn } from "../findings/explained.ts";
 import { describeHidden, EXPLAINED, isSameError } from "../findings/hidden-errors.ts";
 import { mapStack } from "../runtime/modules/source-maps.ts";
@@ -42,7 +44,7 @@ interface Run extends RunView {
   readonly exits: WeakSet<Fault>;
   abandonedSessions(): readonly unknown[];
   log(process: string, text: string, source?: LineSource): void;
-  fail(property: string, error: unknown): void;
+  fail(property: string, error: unknown, source: Source): void;
 }
 
 export class Supervisor {
@@ -279,7 +281,7 @@ export class Supervisor {
     }
     if (isError(error) && error.stack !== undefined) Reflect.set(error, "stack", mapStack(error.stack));
     process.finish({ error });
-    runner.fail(`${actor.name} fails`, error);
+    runner.fail(`${actor.name} fails`, error, { kind: "process", actor });
   }
 
   #reportUncalled(name: string): void {
@@ -297,7 +299,7 @@ export class Supervisor {
     for (const culprit of culprits) {
       const facts = coverage.hasFaults ? circumstances.describe(culprit) : undefined;
       const hidden = describeHidden({ process: actor.name, role: this.role, thrown, culprit, facts });
-      if (isSameError(hidden.error!, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown);
+      if (isSameError(hidden.stop.what, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown, VERDICT);
       else coverage.warnings.add(hidden);
     }
   }

@@ -18,6 +18,7 @@ import { POLL_MAX } from "../runtime/timers.ts";
 import { randomStream } from "../base/seeds.ts";
 import type { ActiveWatch, Backend, OpenSession } from "../backend/backend.ts";
 import type { Main, ProcessOptions, SimulatedProcess } from "../process/simulated-process.ts";
+import { VERDICT } from "../findings/excuses.ts";
 import { TreeUse } from "../findings/tree-use.ts";
 import { Truth } from "../findings/truth.ts";
 import type { NodeSeen } from "../base/tree.ts";
@@ -68,6 +69,7 @@ export class World {
   }
   /** Milliseconds since the world began. */
   get now(): Millis {
+    this.backend.runtime.clockReadings++;
     return this.runner.now;
   }
   /** The current leader's name; undefined while there is none. */
@@ -118,24 +120,36 @@ export class World {
     return caller.sleep(delay, origin);
   }
   /** Polls `condition` until it holds. Rejects with an AssertionError after `within` (default 30 s). */
-  async until(condition: () => boolean, within?: Millis): Promise<void> {
-    if (within !== undefined) this.runner.coverage.timing.bodyWaitsUntil(this.now + within);
+  until(condition: () => boolean, within?: Millis): Promise<void> {
+    return this.#until(condition, within, "until");
+  }
+  async #until(condition: () => boolean, within: Millis | undefined, caller: "until" | "settle"): Promise<void> {
+    const { timing } = this.runner.coverage;
+    if (within !== undefined) timing.bodyWaitsUntil(this.now + within);
     const isDefault = within === undefined;
     within ??= this.scaled(30_000) + (this.runner.plan.learnedPeriod ?? 0);
     const began = this.now;
+    const defaultFrom = (): Millis =>
+      Math.max(began, timing.outageUntil, caller === "settle" ? timing.generatedUntil : 0);
     const origin = new Origin("a world.until");
     const truth = new Truth(this.runner.coverage.warnings, `world.until(${String(condition).replace(/\s+/g, " ")})`);
     for (let value = valueOrFalseIfNoTree(condition); !truth.of(value); value = valueOrFalseIfNoTree(condition)) {
-      if (this.now >= within + (isDefault ? Math.max(began, this.runner.coverage.timing.outageUntil) : began))
+      if (this.now >= within + (isDefault ? defaultFrom() : began))
         throw new AssertionError({
           message: `world.until: the condition was not met within ${within} ms: ${String(condition)} (${describeValue(value)})`,
         });
       await this.#sleep(POLL_MAX, origin);
     }
+    if (caller === "settle") this.runner.excuses.noteSettled();
   }
-  /** Waits until one server leads and all others follow. Rejects as `until`. */
+  /**
+   * Waits until one server leads and all others follow. Rejects as `until`. A generated fault may last for the whole
+   * `faultPeriod`, so the default limit counts from its end.
+   *
+   * Once the body has read ZooKeeper after this call, a long outage no longer excuses its failures.
+   */
   settle(within?: Millis): Promise<void> {
-    return this.until(() => this.backend.united, within);
+    return this.#until(() => this.backend.united, within, "settle");
   }
 
   /** Injects a fault now; docs/reference/faults.md lists the kinds. Throws a TypeError for an unknown kind or no duration. */
@@ -216,12 +230,14 @@ export class World {
   /** The committed subtree at `below`, by path, without `/` and `/zookeeper`. Throws for an invalid path. */
   tree(below: string = "/"): ReadonlyMap<string, NodeSeen> {
     const nodes = this.runner.tree(below);
+    this.runner.excuses.noteRead();
     const { committed } = this.backend;
     TreeUse.observe(nodes, () => this.backend.committed !== committed);
     return nodes;
   }
   /** The sessions that the servers hold open, of one process (all its starts) or of all. */
   sessions(process?: string): readonly OpenSession[] {
+    this.runner.excuses.noteRead();
     return this.runner.sessionsOf(process).filter(({ id }) => this.backend.hasSession(id));
   }
   /**
@@ -230,6 +246,7 @@ export class World {
    * Servers keep one watch for each connection, path and kind, so several listeners on one path count once.
    */
   watches(process?: string): readonly ActiveWatch[] {
+    this.runner.excuses.noteRead();
     return this.runner.watches(process);
   }
 
@@ -241,17 +258,17 @@ export class World {
   get violation(): Violation | undefined {
     return this.runner.violation;
   }
-  /** Fails the run with a violation of `property`. Only the first one counts. */
-  readonly reportViolation: ReportViolation = (property, what) => this.runner.reportViolation(property, what);
+  /** Fails the run with a violation of `property`, also in a long outage. Only the first one counts. */
+  readonly reportViolation: ReportViolation = (property, what) => this.runner.reportViolation(property, what, VERDICT);
   /** Calls `check` whenever code under test has run. It reports through its argument; a throw violates `property`. */
   watch(check: (report: ReportViolation) => void, property: string = "a property"): void {
     this.runner.checks.hasWatcher = true;
-    this.runner.watch(check, property);
+    this.runner.watch(check, property, new Origin());
   }
   /** As `watch`, and also after each change of the tree, inside a server's event. So `check` must only read. */
   watchClosely(check: (report: ReportViolation) => void, property?: string): void {
     this.runner.checks.hasWatcher = true;
-    this.runner.watchClosely(check, property);
+    this.runner.watchClosely(check, property, new Origin());
   }
   /** Runs a callback of the test on the test's host, so that its clocks, timers and randomness are simulated. */
   observe<T>(callback: () => T): T {
@@ -289,7 +306,7 @@ export class World {
   }
   /** As `reportViolation`, for a thrown error. */
   fail(property: string, error: unknown): void {
-    this.runner.fail(property, error);
+    this.runner.fail(property, error, VERDICT);
   }
   /** Arms a fault that need not be injected. */
   schedule(scheduled: ScheduledFault, isGenerated: boolean = false): void {

@@ -1,61 +1,139 @@
 /** A long outage that the test has not asked for judges recovery, not patience. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { always, eventually, exclusive, linearizable, never, simulate } from "../../../testing/index.ts";
-import { sized } from "../../support/size.ts";
-import { messageOf, muteConsole, savedFailureOf } from "../failure.ts";
-
-const OPTIONS = { runs: sized(12, 100), servers: sized(1, 3), shrinkFor: 0 };
-const sessionEnd = (zk) => new Promise((resolve) => (zk.over ? resolve() : zk.onState(() => zk.over && resolve())));
-const warningsOf = async (body, options = {}) => (await simulate({ ...OPTIONS, ...options }, body)).warnings;
-const failureWith = (body, options = {}) => messageOf(simulate({ ...OPTIONS, ...options }, body));
+import { muteConsole, savedFailureOf } from "../failure.ts";
+import { failureWith, job, OPTIONS, service, warningsOf, watching } from "./outage-programs.ts";
 
 muteConsole("warn");
 
-/** A service that keeps a session. `onTimeout` runs whenever it has had none for 30 s, and `onSession` in each new one. */
-function service(world, onTimeout, onSession = () => {}) {
-  const main = async ({ connect }) => {
-    for (;;) {
-      const zk = await connect().catch(async () => void (await onTimeout()));
-      if (zk === undefined) continue;
-      onSession();
-      await zk.exists("/").catch(() => {});
-      await sessionEnd(zk);
-    }
-  };
-  world.process("app", main, { daemon: true, restartAfter: 100 });
-}
-
-/** `declare` gets a function that tells whether the service is late. */
-const watching = (declare) => (world) => {
-  let isLate = false;
-  service(
-    world,
-    () => (isLate = true),
-    () => (isLate = false),
-  );
-  declare(world, () => isLate);
+/** `check` runs after the job, in a healthy ensemble. */
+const afterSettling = (check) => async (world) => {
+  const result = await job(world);
+  await world.settle();
+  await check(world, result);
 };
 
-describe.each([
-  ["an assertion", (world) => service(world, () => assert.fail("too late")), "ended without"],
-  ["a soft assertion", (world) => service(world, () => expect.soft("too late").toBe("")), "ended without"],
-  ["reportViolation", (world) => service(world, () => world.reportViolation("time", "too late")), "ended without"],
-  ["never", watching((world, isLate) => never(world, "too late", isLate)), "went on"],
-  ["always", watching((world, isLate) => always(world, "too late", () => expect(isLate()).toBe(false))), "went on"],
-])("%s that fails in the outage", (_, body, then) => {
-  test("gives one warning, which passes strict and fails failOnWarning", async () => {
-    const warnings = await warningsOf(body, { strict: true });
-    expect(warnings).toEqual([expect.stringMatching(`too late.*That run ${then}`)]);
-    expect(warnings[0]).not.toContain("restartAfter");
-    expect(await failureWith(body, { failOnWarning: true })).toMatch(/^no warnings.*too late.*\[gave-up]/);
-  });
+/** `then` runs when a server has answered a process that has waited for the whole outage. */
+const afterReply = (then) => (world) => {
+  const main = async ({ connect, now }) => {
+    const began = now();
+    const zk = await connect({ connectTimeout: Infinity });
+    await zk.exists("/").catch(() => {});
+    if (now() - began > 60_000) await then(zk);
+    await zk.close();
+  };
+  world.process("app", main);
+};
 
-  test("fails the test with the faultPeriod that the warning names", async () => {
-    const faultPeriod = Number(/faultPeriod: (\d+)/.exec((await warningsOf(body))[0])[1]);
-    expect(await failureWith(body, { faultPeriod, faults: ["partition"] })).toMatch(/^.*too late/);
-  });
+const throws = (error) => () => Promise.reject(error);
+
+test.each([
+  ["reportViolation", (world) => service(world, () => world.reportViolation("late", `at ${world.now}`)), /^late: at/],
+  ["world.fail", (world) => service(world, () => world.fail("app fails", new Error("late"))), /^app fails.*late/],
+  ["return false", async (world) => (await job(world)) === "stored", /^test fails: the body returned false/],
+  ["never", watching((world, isLate) => never(world, "late", isLate)), /^late/],
+  [
+    "always with expect",
+    watching((world, isLate) => always(world, "late", () => expect(isLate()).toBe(false))),
+    /^late/,
+  ],
+  ["world.watch", watching((world, isLate) => world.watch((report) => isLate() && report("late", "yes"))), /^late/],
+  [
+    "a condition beside another one that reads the clock",
+    watching((world, isLate) => {
+      always(world, "time passes", () => world.now >= 0);
+      never(world, "late", isLate);
+    }),
+    /^late/,
+  ],
+  [
+    "an assertion on the settled tree",
+    afterSettling((world) => assert.ok(world.tree().has("/order"), "lost")),
+    /^test fails.*lost/,
+  ],
+  [
+    "an assertion after a read of the sessions",
+    afterSettling((world, result) => assert.ok(world.sessions().length > 9 || result === "stored", "lost")),
+    /^test fails.*lost/,
+  ],
+  [
+    "an ordinary error of the body after a read with a client",
+    afterSettling(async (world, result) => result === "stored" || (await world.connect()).getData("/order")),
+    /^test fails.*NONODE/,
+  ],
+  ["an error of ZooKeeper after the outage", afterReply((zk) => zk.getData("/none")), /^app fails.*NONODE/],
+  ["an ordinary error after a reply", afterReply(throws(new Error("no setup"))), /^app fails.*no setup/],
+  ["an exit after a reply", afterReply(() => process.exit(1)), /^app fails.*exit/],
+  ["an error that only quotes a loss", afterReply(throws(new Error("had CONNECTIONLOSS"))), /^app fails/],
+])("%s fails the test, and the report says how to leave the outage out", async (_, body, headline) => {
+  const message = await failureWith(body);
+  expect(message).toMatch(headline);
+  expect(message).toContain("With faultPeriod: 3000, the test leaves this outage out");
+  expect(await warningsOf(body, { faultPeriod: 3000 })).toEqual([]);
+});
+
+test("a lost session is excused even after a reply", async () => {
+  const lost = Object.assign(new Error("expired"), { code: "SESSIONEXPIRED" });
+  const body = afterReply(throws(new Error("no session", { cause: lost })));
+  expect(await warningsOf(body, { failOnWarning: true })).toEqual([expect.stringMatching(/^app gave up/)]);
+});
+
+test.each([
+  ["an assertion of a process after a reply", afterReply(() => assert.fail("late"))],
+  [
+    "an assertion of a body that has settled without a read",
+    afterSettling((_, result) => assert.equal(result, "stored")),
+  ],
+  [
+    "an assertion of a body that has read without settling",
+    async (world) => assert.ok((await job(world)) === "stored" || world.tree().has("/order")),
+  ],
+  [
+    "an assertion of a body that has settled and read only before the outage",
+    async (world) => {
+      await world.settle();
+      assert.equal(world.tree().size, 0);
+      assert.equal(await job(world), "stored");
+    },
+  ],
+  [
+    "an assertion of a body whose condition reads the tree",
+    (world) => {
+      always(world, "one order", () => world.tree().size < 2);
+      return afterSettling((_, result) => world.sleep(1).then(() => assert.equal(result, "stored")))(world);
+    },
+  ],
+])("%s is undecided", async (_, body) => {
+  expect(await warningsOf(body)).toEqual([expect.stringMatching(/^Undecided: AssertionError/)]);
+});
+
+test("a process that gives up does not hide the condition that it has just violated", async () => {
+  const body = (world) => {
+    let isDropped = false;
+    const main = async ({ connect }) => {
+      const zk = await connect().catch((error) => {
+        isDropped = true;
+        throw error;
+      });
+      await zk.close();
+    };
+    world.process("app", main);
+    never(world, "dropped", () => isDropped);
+  };
+  expect(await failureWith(body)).toMatch(/^dropped/);
+});
+
+test("world.settle outlasts the generated faults of a long faultPeriod", async () => {
+  const body = async (world) => {
+    world.process("app", async ({ connect }) => (await connect()).close(), { restartAfter: 100 });
+    world.schedule({ when: { at: 100 }, fault: { kind: "crash", host: "server1", seed: 0, down: 60_000 } }, true);
+    await world.sleep(200);
+    await world.settle();
+    assert.ok(world.now > 60_000);
+  };
+  await simulate({ runs: 1, faults: ["slow"], faultPeriod: 70_000 }, body);
 });
 
 test("the outage of crashed servers has the same rule", async () => {
@@ -68,7 +146,7 @@ test("a long timer prolongs the fault period, but not the outage that the code h
     service(world, () => assert.fail("too late"));
     world.process("cron", () => void setInterval(() => {}, 40_000), { daemon: true });
   };
-  expect(await warningsOf(body)).toContainEqual(expect.stringMatching(/too late.*With faultPeriod: 3000/));
+  expect(await warningsOf(body)).toContainEqual(expect.stringMatching(/^Undecided.*too late/));
 });
 
 test("a timer that is set after the reconnection is no part of the recovery", async () => {
@@ -94,11 +172,11 @@ test("a failure that an earlier build has saved is not excused as a regression",
   expect(await failureWith(body, { regressions: [file] })).toMatch(/too late\s+Found by the saved run/);
 });
 
-test("a condition that stays false fails after the recovery, and the named faultPeriod leaves the outage out", async () => {
+test("a deadline that stays missed fails after the recovery, and the named faultPeriod leaves the outage out", async () => {
   const body = (world) => {
     let hasGivenUp = false;
     service(world, () => (hasGivenUp = true));
-    never(world, "given up", () => hasGivenUp);
+    never(world, "given up", () => hasGivenUp && world.now > 0);
   };
   const [, period] = /^given up[^]*With faultPeriod: (\d+), the test leaves this outage out/.exec(
     await failureWith(body),
@@ -106,7 +184,7 @@ test("a condition that stays false fails after the recovery, and the named fault
   expect(await warningsOf(body, { faultPeriod: Number(period) })).toEqual([]);
 });
 
-test("a condition counts again although the last process has ended in the outage", async () => {
+test("a deadline counts again although the last process has ended in the outage", async () => {
   const body = (world) => {
     let hasGivenUp = false;
     const main = async ({ connect }) => {
@@ -114,7 +192,7 @@ test("a condition counts again although the last process has ended in the outage
       await zk?.exists("/").finally(() => zk.close());
     };
     world.process("job", main, { restartAfter: 100 });
-    never(world, "given up", () => hasGivenUp);
+    never(world, "given up", () => hasGivenUp && world.now > 0);
   };
   expect(await failureWith(body)).toMatch(/^given up/);
 });
