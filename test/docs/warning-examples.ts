@@ -102,6 +102,7 @@ const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
     ended: "ended without its final checks",
     restartAfter: "restartAfter",
     faultPeriod: "faultPeriod",
+    report: "world.reportViolation(name, message)",
   },
   "intended-unused": { entry: "late-timer" },
   "more-warnings": { count: "3 more warnings" },

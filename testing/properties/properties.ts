@@ -48,6 +48,9 @@ export function failingOn<Values>(
  *
  * Conditions run on the test's host, but a recipe that they read uses the clock of its own process. A recipe of a
  * killed process holds no lock and does not lead.
+ *
+ * A condition that reads a clock, such as `world.now` or `Date.now()`, states a deadline. If it is false only in a long
+ * outage, the test gets the warning `undecided`.
  */
 export function always(world: World, property: string, holds: () => boolean | void): void {
   const condition = new Condition(world, property, holds);

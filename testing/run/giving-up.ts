@@ -1,7 +1,7 @@
 /** Words the warnings for the failures that an outage has excused. findings/excuses.ts decides which those are. */
 import type { Runner } from "../world/runner.ts";
 import { TEST } from "../process/simulated-process.ts";
-import { isAssertion, isBug, isError } from "../base/errors.ts";
+import { isAssertion, isBug, isError, isLoss } from "../base/errors.ts";
 import { wordingOf } from "../base/violation.ts";
 import type { Excuse, Failure } from "../findings/excuses.ts";
 import { placeIn } from "../runtime/origin.ts";
@@ -24,7 +24,10 @@ function warningFor(runner: Runner, failure: Failure, excuse: Excuse): Warning {
   if (excuse.kind === "undecided") return undecided(runner, failure);
   const key = `${runner.supervisorOf(excuse.process).role} gave up`;
   const facts = factsOfGivingUp(runner, failure);
-  if (excuse.kind === "gave up") return { ...warning("gave-up", facts, key), formerly: [withAllAdvice(facts)] };
+  if (excuse.kind === "gave up") {
+    const report = isLoss(failure.violation.error) ? undefined : "world.reportViolation(name, message)";
+    return { ...warning("gave-up", { ...facts, report }, key), formerly: wordingsOf(facts) };
+  }
   const timer = `${excuse.timer.passes} in ${excuse.timer.process}`;
   return warning("gave-up-at-timeout", { ...facts, timer }, key);
 }
@@ -38,6 +41,7 @@ function factsOfGivingUp(runner: Runner, { violation, source }: Failure): Facts<
     ended: describeEnd(runner),
     restartAfter: lacksRestart && !isBug(violation.error) ? "restartAfter" : undefined,
     faultPeriod: runner.coverage.timing.period.isExplicit ? "a shorter faultPeriod" : "faultPeriod",
+    report: undefined,
   };
 }
 
@@ -46,8 +50,9 @@ function describeEnd({ failure }: Runner): string {
 }
 
 /** An entry of `intended` may quote advice that does not apply to this process. */
-function withAllAdvice(facts: Facts<"gave-up">): Wording {
-  return warning("gave-up", { ...facts, restartAfter: "restartAfter", faultPeriod: "faultPeriod" });
+function wordingsOf(facts: Facts<"gave-up">): Wording[] {
+  const general = { ...facts, restartAfter: "restartAfter", faultPeriod: "faultPeriod" };
+  return [warning("gave-up", facts), warning("gave-up", general)];
 }
 
 interface Described {
@@ -102,8 +107,5 @@ function formerWordingsOf(runner: Runner, failure: Failure): Wording[] {
   const { what, error } = failure.violation;
   const isOrdinary = failure.source.kind === "process" && !isAssertion(error);
   const facts = { ...factsOfGivingUp(runner, failure), error: isOrdinary ? what : inOneLine(what) };
-  return [warning("gave-up", facts), withAllAdvice(facts)].map((one) => ({
-    ...one,
-    text: one.text + counts + leavesOut,
-  }));
+  return wordingsOf(facts).map((one) => ({ ...one, text: one.text + counts + leavesOut }));
 }

@@ -210,7 +210,7 @@ export const WARNINGS = {
   /** Fails no test. */
   notice: {
     "gave-up": ["<name> gave up in an outage of ZooKeeper: <error>. That run <ended>.",
-      "Let it wait longer[, pass <restartAfter> to world.process], or limit outages with <faultPeriod>."],
+      "Let it wait longer[, pass <restartAfter> to world.process], or limit outages with <faultPeriod>.[ If that error is a check of your test, this may be a bug: call <report> there, which always fails the test.]"],
     "intended-unused": ["The entry <entry> of the option intended has silenced nothing.",
       "If its warning is gone, remove the entry."],
     "more-warnings": ["<count> will show once these are resolved.",

@@ -269,8 +269,11 @@ export class Runner implements ProcessControl {
   get hasFailed(): boolean {
     return this.#failure !== undefined && this.#failure.excuse === undefined;
   }
-  reportViolation(property: string, what: string, source: Source): void {
-    if (running()?.isInterrupted !== true) this.violate({ property, what }, this.gatherEvidence(), source);
+  /** A test in JavaScript may pass only a message, or an error in place of a text. */
+  reportViolation(property: unknown, what: unknown, source: Source): void {
+    if (running()?.isInterrupted === true) return;
+    const violation = { property: describeError(property), what: describeError(what ?? "the test has reported it") };
+    this.violate(violation, this.gatherEvidence(), source);
   }
   violate({ property, what, ...rest }: Omit<Violation, "at">, evidence: Evidence | undefined, source: Source): void {
     // An excused failure hides no property. Other failures may only follow from it, as in a body that awaits `done`.

@@ -57,7 +57,7 @@ test.each([
   ["times out in vi.waitFor", () => vi.waitFor(() => assert.fail())],
 ])("a process that %s gets a warning that fails no test", async (_, giveUp) => {
   const { warnings } = await simulate(OPTIONS, registering(giveUp, { daemon: true }));
-  expect(warnings).toEqual([expect.stringMatching(/^ann gave up in an outage of ZooKeeper/)]);
+  expect(warnings).toEqual([expect.stringMatching(/^ann gave up in an outage of ZooKeeper.*may be a bug/)]);
 });
 
 test("a programming error in the outage fails the test", async () => {

@@ -31,6 +31,7 @@ const throws = (error) => () => Promise.reject(error);
 
 test.each([
   ["reportViolation", (world) => service(world, () => world.reportViolation("late", `at ${world.now}`)), /^late: at/],
+  ["reportViolation with only a message", (world) => service(world, () => world.reportViolation("late")), /^late: /],
   ["world.fail", (world) => service(world, () => world.fail("app fails", new Error("late"))), /^app fails.*late/],
   ["return false", async (world) => (await job(world)) === "stored", /^test fails: the body returned false/],
   ["never", watching((world, isLate) => never(world, "late", isLate)), /^late/],

@@ -5,7 +5,8 @@ import { messageOf } from "../failure.ts";
 
 /** From 30 runs on, one outage begins before the first connection. */
 export const OPTIONS = { runs: sized(30, 100), servers: sized(1, 3), shrinkFor: 0 };
-const sessionEnd = (zk) => new Promise((resolve) => (zk.over ? resolve() : zk.onState(() => zk.over && resolve())));
+export const sessionEnd = (zk) =>
+  new Promise((resolve) => (zk.over ? resolve() : zk.onState(() => zk.over && resolve())));
 export const warningsOf = async (body, options = {}) => (await simulate({ ...OPTIONS, ...options }, body)).warnings;
 export const failureWith = (body, options = {}) => messageOf(simulate({ ...OPTIONS, ...options }, body));
 
