@@ -23,6 +23,8 @@ import { recordHistory } from "../viewer/record/history.ts";
 import type { PageOptions } from "./options/page.ts";
 import { writePage } from "./options/page.ts";
 import { UsageError } from "./options/usage.ts";
+import { checkOutputs } from "./options/output.ts";
+import { RUN_PAGE } from "./options/output-kinds.ts";
 
 interface CheckOptions extends PageOptions {
   readonly model?: string;
@@ -82,6 +84,7 @@ async function check(file: string, options: CheckOptions): Promise<number> {
   const name = file === "-" ? "standard input" : file;
   let recorded: Recorded | undefined;
   try {
+    checkOutputs([{ flag: "--html", file: options.html, kind: RUN_PAGE }]);
     recorded = readHistory(decodeText(readFileSync(file === "-" ? 0 : file)));
     const modelName = options.model ?? recorded.model ?? guessModel(recorded);
     if (options.to !== undefined) {

@@ -20,6 +20,13 @@ import { controlRoutes } from "../../real/chaos/control-routes.ts";
 import { serveControl } from "../../real/chaos/control-server.ts";
 import { Sections } from "../../real/chaos/sections.ts";
 import { START_MS, waitFor } from "../../real/chaos/wait.ts";
+import type { OutputKind } from "../../net/output-file.ts";
+import { requireOwnFile } from "../../real/servers/layout.ts";
+
+const CONTROL_FILE: OutputKind = {
+  name: "the control file of an ensemble",
+  head: /^\{"hosts":".*","url":".*","token":"/,
+};
 
 type Print = (line: string) => void;
 
@@ -57,7 +64,10 @@ export async function runControlled(options: EnsembleOptions, print: Print): Pro
   }
 
   const file = path.join(dataDir, "control.json");
-  for (const stale of [file, `${file}.tmp`]) rmSync(stale, { force: true });
+  for (const stale of [file, `${file}.tmp`]) {
+    requireOwnFile(stale, CONTROL_FILE);
+    rmSync(stale, { force: true });
+  }
   const control = await serveControl(
     controlRoutes(injector, sections, signal),
     options.control === true ? 0 : options.control,

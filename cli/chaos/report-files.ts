@@ -1,19 +1,23 @@
 /** Writes the `report.json` and `junit.xml` of `vivarium chaos`. Overwrites only its own earlier reports. */
-import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, rmSync, statSync } from "node:fs";
 import path from "node:path";
 import type { ChaosReport } from "../../real/chaos/report.ts";
 import { junitOf } from "../../real/chaos/report.ts";
 import { replace } from "../explore/directory.ts";
+import type { OutputKind } from "../../net/output-file.ts";
+import { mayReplace } from "../../net/output-file.ts";
+import { junitReportOf } from "../options/output-kinds.ts";
 
-const FORMATS: readonly (readonly [name: string, ours: RegExp, format: (report: ChaosReport) => string])[] = [
-  ["report.json", /^\{\s+"tool": "vivarium chaos"/, (report) => `${JSON.stringify(report, null, 2)}\n`],
-  ["junit.xml", /^.*\n<testsuites>\s+<testsuite name="vivarium chaos"/, junitOf],
+const JSON_REPORT: OutputKind = { name: "a report of chaos", head: /^\{\s+"tool": "vivarium chaos"/ };
+const FORMATS: readonly (readonly [name: string, ours: OutputKind, format: (report: ChaosReport) => string])[] = [
+  ["report.json", JSON_REPORT, (report) => `${JSON.stringify(report, null, 2)}\n`],
+  ["junit.xml", junitReportOf("chaos"), junitOf],
 ];
 
-/** Whether `vivarium chaos` wrote the file. Undefined if there is no such file. */
-function isReport(file: string, ours: RegExp): boolean | undefined {
+/** Whether `vivarium chaos` wrote the file, or it is empty. Undefined if there is no such file. */
+function isReport(file: string, ours: OutputKind): boolean | undefined {
   const stat = statSync(file, { throwIfNoEntry: false });
-  return stat && stat.isFile() && ours.test(readFileSync(file, "utf8"));
+  return stat && stat.isFile() && mayReplace(file, ours);
 }
 
 /** An invocation that ends before its first report must not leave an earlier pass for CI to read. */
@@ -31,8 +35,7 @@ export function writeReport(directory: string, report: ChaosReport): string[] {
     const file = path.join(directory, name);
     if (isReport(file, ours) === false)
       return `${file} was not written, because it exists and is not a report of chaos; choose another --out.`;
-    // Invocations may share the directory.
-    replace(file, format(report), `${file}.${process.pid}.tmp`);
+    replace(file, format(report));
     return [];
   });
 }

@@ -1,4 +1,5 @@
 /** The `--out` directory of `vivarium explore`: the failures and resumable report of a campaign (a range of seeds). */
+import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { claimDirectory, makeDirectories, prepareDirectory, REASONS, releaseDirectory } from "../../net/directories.ts";
@@ -6,6 +7,9 @@ import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { CampaignReport } from "../../sim/explore/report.ts";
 import { readReport, ReportError } from "../../sim/explore/report.ts";
 import { writeJunit } from "../../sim/explore/format-campaign.ts";
+import { freeStem, whyProtected } from "../../net/output-file.ts";
+import { junitReportOf } from "../options/output-kinds.ts";
+import { SAVED_SCENARIO } from "../options/saved-scenario.ts";
 
 const REPORT = "report.json";
 const JUNIT = "junit.xml";
@@ -30,6 +34,8 @@ export class CampaignDirectory {
         refuse(`--out: ${directory} is not empty and holds no campaign; choose another directory`);
       }
       this.report = isNew ? undefined : readReportOf(directory);
+      const reason = whyProtected(path.join(directory, JUNIT), junitReportOf("explore"));
+      if (reason !== undefined) refuse(`--out: ${reason}; choose another directory`);
     } catch (error) {
       this.release();
       throw error;
@@ -38,8 +44,14 @@ export class CampaignDirectory {
 
   /** Atomic: a reader, or a restart after a crash, finds the old report or the new one. */
   save(report: CampaignReport): void {
-    replace(path.join(this.#directory, REPORT), `${JSON.stringify(report, null, 2)}\n`);
-    replace(path.join(this.#directory, JUNIT), writeJunit(report));
+    this.#replace(REPORT, `${JSON.stringify(report, null, 2)}\n`);
+    this.#replace(JUNIT, writeJunit(report));
+  }
+
+  /** The temporary name is fixed, so that a resumed campaign removes what a crash has left. */
+  #replace(name: string, text: string): void {
+    const file = path.join(this.#directory, name);
+    replace(file, text, `${file}${TEMP_SUFFIX}`);
   }
 
   release(): void {
@@ -61,14 +73,14 @@ export function readReportOf(directory: string): CampaignReport {
 }
 
 export function saveScenario(directory: string, name: string, text: string): string {
-  const file = path.join(directory, `${name}.json`);
+  const file = `${freeStem(path.join(directory, name), { ".json": SAVED_SCENARIO })}.json`;
   makeDirectories(directory);
   replace(file, text);
   return file;
 }
 
 /** Replaces a file atomically. On failure, the old content stays. */
-export function replace(file: string, text: string, temporary: string = `${file}${TEMP_SUFFIX}`): void {
+export function replace(file: string, text: string, temporary: string = temporaryBeside(file)): void {
   try {
     fs.writeFileSync(temporary, text, { flush: true });
     fs.renameSync(temporary, file);
@@ -76,6 +88,11 @@ export function replace(file: string, text: string, temporary: string = `${file}
     fs.rmSync(temporary, { force: true });
     throw error;
   }
+}
+
+/** Not `FILE.tmp`, which may be the user's, or that of another invocation. */
+function temporaryBeside(file: string): string {
+  return path.join(path.dirname(file), `.vivarium-${randomUUID()}${TEMP_SUFFIX}`);
 }
 
 function refuse(message: string): never {

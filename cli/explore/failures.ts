@@ -20,6 +20,8 @@ import { describeShrinking, shrinkInWorker } from "../shrink/run.ts";
 import { saveScenario } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
 import { HANG_SECONDS } from "./options.ts";
+import { freeStem } from "../../net/output-file.ts";
+import { RUN_PAGE } from "../options/output-kinds.ts";
 
 const DEFAULT_DIRECTORY = "data/failures";
 
@@ -74,8 +76,10 @@ export function reportFailure(
       if (!shrunk.done && shrunk.error === undefined) print('"vivarium shrink FILE" continues the search.');
       save(`${name}.shrunk`, writeFailure(scenario, mutants, timeline.report, VERSION));
     }
-    if (options.html)
-      await writePage({ html: path.join(out, `${name}.html`), open }, () => recordScenario(scenario, mutants), print);
+    if (options.html) {
+      const html = `${freeStem(path.join(out, name), { ".html": RUN_PAGE })}.html`;
+      await writePage({ html, open }, () => recordScenario(scenario, mutants), print);
+    }
     print("");
   };
 }

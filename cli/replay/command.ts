@@ -2,7 +2,7 @@
  * `vivarium replay`: simulates a seed or a scenario (servers, requests and faults) and prints its timeline. Exit code 1
  * on a violation. A mutant is a bug that is planted on purpose.
  */
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import type { Command } from "commander";
 import { findScenario } from "../../scenarios/catalogue.ts";
 import { writeEdn, writeJson } from "../../check/index.ts";
@@ -43,6 +43,8 @@ import { EXIT_CODES, hintsOn, resultOf } from "./result.ts";
 import { isSuite, replaySuite } from "./suite.ts";
 import type { Terminal } from "./terminal.ts";
 import { TERMINAL } from "./terminal.ts";
+import { checkOutputs, writeOutput } from "../options/output.ts";
+import { outputsOf, savesInPlace } from "./outputs.ts";
 
 export function register(command: Command): void {
   tuneForSimulations();
@@ -65,6 +67,7 @@ export async function replay(
       rejectUnusedOptions(options, splitOnly(options.only ?? []).hosts);
       return await replaySuite(given, options, terminal, replayOne);
     }
+    checkOutputs(outputsOf(options, given[0]));
     const { status, verdict } = await replayOne(given[0]!, options, terminal);
     terminal.print(verdict);
     return EXIT_CODES[status];
@@ -95,7 +98,9 @@ async function replayOne(what: string, options: ReplayOptions, terminal: Termina
   const scenario = unrolled(options.strict ? { ...source.scenario, strict: true } : source.scenario);
   requireHosts(scenario, hosts);
   rejectUnusedOptions(options, hosts);
-  if (options.save !== undefined) save(options.save, writeScenario(scenario));
+  // The scenario is saved first in case the run does not end. That must not take the record out of a failure file.
+  const keepsRecord = source.failure !== undefined && savesInPlace(what, options);
+  if (options.save !== undefined && !keepsRecord) writeOutput(options.save, writeScenario(scenario));
   if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
     terminal.print("The recorded planted bug is left out: real servers have none.");
   if (options.real === true) return await replayOnRealServers(scenario, hosts, findScenario(what), options, terminal);
@@ -134,7 +139,7 @@ async function simulate(
       clientHistory = history;
     },
   });
-  if (options.history !== undefined) save(options.history, historyAs(options.history, clientHistory!));
+  if (options.history !== undefined) writeOutput(options.history, historyAs(options.history, clientHistory!));
   await printRun(
     withCauses(timeline, scenario, mutants),
     transcript || packets ? recorded.lines : undefined,
@@ -164,7 +169,7 @@ async function simulate(
     notes.push("To try the schedule under other latencies, add --latencies 100.");
   notes.push(...hintsOn(result, options));
   if (notes.length > 0) print(`\n${notes.join("\n")}`);
-  if (options.save !== undefined) save(options.save, writeFailure(scenario, mutants, timeline.report, VERSION));
+  if (options.save !== undefined) writeOutput(options.save, writeFailure(scenario, mutants, timeline.report, VERSION));
   await writePage(options, () => recordScenario(scenario, mutants), print);
   return result;
 }
@@ -250,12 +255,4 @@ function rejectUnusedOptions(options: ReplayOptions, hosts: readonly string[]): 
   if (real !== true && slower !== undefined) throw new UsageError("--slower is for --real");
   if (real !== true && keep === true) throw new UsageError("--keep is for --real");
   if (from > until) throw new UsageError(`--from ${from} comes after --until ${until}: there is nothing between them`);
-}
-
-function save(file: string, text: string): void {
-  try {
-    writeFileSync(file, text);
-  } catch (error) {
-    throw new UsageError(`cannot write ${file}: ${(error as Error).message}`, { cause: error });
-  }
 }

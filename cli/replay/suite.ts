@@ -1,7 +1,4 @@
 /** `vivarium replay` as a test suite: a line for each scenario, JSON and JUnit reports, and one exit code. */
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import path from "node:path";
-import { makeDirectories } from "../../net/directories.ts";
 import { plural } from "../../sim/base/text.ts";
 import type { TestCase } from "../../sim/explore/junit.ts";
 import { formatJunit } from "../../sim/explore/junit.ts";
@@ -11,6 +8,8 @@ import type { ReplayOptions } from "./options.ts";
 import type { Result } from "./result.ts";
 import { EXIT_CODES } from "./result.ts";
 import type { Terminal } from "./terminal.ts";
+import { checkOutputs, writeOutput } from "../options/output.ts";
+import { outputsOf } from "./outputs.ts";
 
 type ReplayOne = (what: string, options: ReplayOptions, terminal: Terminal) => Promise<Result>;
 
@@ -41,6 +40,7 @@ export async function replaySuite(
   const { json = false, junit } = options;
   const single = FOR_ONE_RUN.find((name) => options[name] !== undefined);
   if (single !== undefined) throw new UsageError(`--${single} is for one scenario, without --json and --junit`);
+  checkOutputs(outputsOf(options));
   // This also keeps the report of an earlier run from standing for a run that does not finish.
   if (junit !== undefined) writeJunit(junit, "");
   const sources = new Set(given.flatMap((what) => (isFolder(what) ? scenarioFilesIn(what, terminal.complain) : what)));
@@ -125,13 +125,5 @@ function testCaseOf(entry: Entry): TestCase {
 }
 
 function writeJunit(file: string, text: string): void {
-  try {
-    // A slip such as `--junit a.json b.json` must not destroy a scenario.
-    if (existsSync(file) && statSync(file).isFile() && !/<testsuite|^$/.test(readFileSync(file, "utf8")))
-      throw new Error("it exists and is not a JUnit report");
-    makeDirectories(path.dirname(file));
-    writeFileSync(file, text);
-  } catch (error) {
-    throw new UsageError(`--junit: cannot write ${file}: ${(error as Error).message}`, { cause: error });
-  }
+  writeOutput(file, text, { makesDirectories: true });
 }

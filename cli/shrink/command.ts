@@ -11,7 +11,7 @@ import type { Settings } from "../../sim/explore/settings.ts";
 import { invariantOf } from "../../sim/base/invariants.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/explore/failure-file.ts";
-import { writeTest } from "../../sim/shrink/write-test.ts";
+import { isWrittenTest, writeTest } from "../../sim/shrink/write-test.ts";
 import { formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 import { prepareDirectory } from "../../net/directories.ts";
@@ -30,6 +30,9 @@ import { VERSION } from "../../real/version.ts";
 import type { Smallest } from "./run.ts";
 import { describeShrinking, shrinkInWorker } from "./run.ts";
 import { duration } from "../options/time.ts";
+import type { OutputKind } from "../../net/output-file.ts";
+import { freeStem } from "../../net/output-file.ts";
+import { SAVED_SCENARIO } from "../options/saved-scenario.ts";
 
 export interface ShrinkCommandOptions {
   readonly servers?: Choices["servers"];
@@ -46,6 +49,7 @@ export interface ShrinkCommandOptions {
 const SECONDS = 25;
 /** In characters, without the extension. A character may take three bytes, and a file name at most 255. */
 const FILE_NAME_MAX = 80;
+const WRITTEN_TEST: OutputKind = { name: "a test that shrink wrote", head: /^\/\*\* /, isReplaceable: isWrittenTest };
 
 export function register(command: Command): void {
   command
@@ -70,6 +74,7 @@ Removes faults, requests, clients and servers, and rounds settings and times, as
 violated. If the original passes without its faults, so does the result.
 Prints the timeline, and writes a scenario for "vivarium replay" and a vitest test that fails until the bug
 is fixed. With a planted bug, the test passes and checks that the bug is caught.
+If a file of your own has the name of either, both names get a number.
 Ctrl-C ends the search and keeps what it has found. So does a run that exhausts memory, or that takes more CPU time
 than both ${HANG_SECONDS} s and --seconds.
 
@@ -126,8 +131,12 @@ function saveAndPrint(
   { print }: Terminal,
 ): void {
   const { scenario, violation, seeds = 0 } = shrunk;
-  const file = path.join(out, `${fileNameOf(scenario.name)}.json`);
-  const test = path.join(out, `${fileNameOf(scenario.name)}.test.ts`);
+  const stem = freeStem(path.join(out, fileNameOf(scenario.name)), {
+    ".json": SAVED_SCENARIO,
+    ".test.ts": WRITTEN_TEST,
+  });
+  const file = `${stem}.json`;
+  const test = `${stem}.test.ts`;
   const run = timelineOf(scenario, { mutants });
   const written = writeFailure(scenario, mutants, run.report, VERSION);
   const timelineText = formatTimeline(withCauses(run, scenario, mutants));

@@ -8,6 +8,8 @@ import { importUserModule } from "../options/user-module.ts";
 import type { Adapter, Failure } from "../../torture/index.ts";
 import { MODES, timelineOfSeed, torture, VIVARIUM } from "../../torture/index.ts";
 import { draw } from "../../torture/torture.ts";
+import { freeStem } from "../../net/output-file.ts";
+import { RUN_PAGE } from "../options/output-kinds.ts";
 
 export interface Trials {
   /** A module that exports an `adapter`; absent: this package's client. */
@@ -49,8 +51,10 @@ export async function tryClient(client: Adapter, number: number, { seeds, from, 
   if (timeline && naiveFailure !== undefined) timelines.push(await timelineOfSeed(mode, naive, naiveFailure.seed));
   if (timeline && failed !== undefined) timelines.push(await timelineOfSeed(mode, careful!, failed.seed));
   const pages: string[] = [];
-  const file = (name: string, seed: number): string =>
-    path.join(".vivarium", `torture-${number}-${name}-seed-${seed}.html`);
+  const file = (name: string, seed: number): string => {
+    const stem = path.join(".vivarium", `torture-${number}-${name}-seed-${seed}`);
+    return `${freeStem(stem, { ".html": RUN_PAGE })}.html`;
+  };
   // The naive code is expected to fail, so it gets a page only on request or if it fails in another way.
   if (naiveFailure !== undefined && (timeline || naiveFailure.violation.property !== mode.breaks))
     pages.push(await draw(mode, naive, naiveFailure.seed, file("naive", naiveFailure.seed)));

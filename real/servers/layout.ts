@@ -3,6 +3,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import { freePort, isFree } from "./free-port.ts";
+import type { OutputKind } from "../../net/output-file.ts";
+import { whyProtected } from "../../net/output-file.ts";
 
 export interface LocalServer {
   readonly id: number;
@@ -45,6 +47,10 @@ const BASES_TRIED = 50;
 const BASE_STEP = 10;
 /** A larger log file is rotated at the next start, and one old file is kept. */
 const LOG_FILE_MAX = 10 * 1024 * 1024;
+const CONFIG_FILE: OutputKind = {
+  name: "a zoo.cfg that vivarium ensemble wrote",
+  head: /^# Written by `vivarium ensemble`/m,
+};
 
 /** Chooses ports, creates the directories, and writes myid and zoo.cfg. Throws {@link StartError}. */
 export async function layOut(options: LayoutOptions): Promise<LocalServer[]> {
@@ -60,6 +66,11 @@ export async function layOut(options: LayoutOptions): Promise<LocalServer[]> {
     const files = { configFile: path.join(directory, "zoo.cfg"), logFile: path.join(directory, "server.log") };
     return { id, observer: id > options.servers, ...port, directory, ...files };
   });
+  for (const { id, directory, configFile } of servers) {
+    requireOwnFile(configFile, CONFIG_FILE);
+    const myid = { name: `the myid of server ${id}`, head: new RegExp(`^\\s*${id}\\s*$`) };
+    requireOwnFile(path.join(directory, "data", "myid"), myid);
+  }
   const admin = options.admin ? await adminLines(servers, options) : [];
   try {
     for (const [i, server] of servers.entries()) {
@@ -75,6 +86,13 @@ export async function layOut(options: LayoutOptions): Promise<LocalServer[]> {
     throw new StartError(`--data-dir: ${dataDir} cannot be used: ${reason}`, ExitCode.dataDirectory);
   }
   return servers;
+}
+
+/** Throws a {@link StartError} if writing this file of an ensemble would replace a user's file. */
+export function requireOwnFile(file: string, kind: OutputKind): void {
+  const reason = whyProtected(file, kind);
+  if (reason === undefined) return;
+  throw new StartError(`--data-dir: ${reason}; choose another --data-dir for a new ensemble`, ExitCode.dataDirectory);
 }
 
 export function connectString(servers: readonly LocalServer[]): string {

@@ -65,6 +65,27 @@ export function readFailure(json: string): { scenario: Scenario; failure?: Recor
   return { scenario: readScenario(json), ...read(FILE, parseJson(json), (message) => new ScenarioError(message)) };
 }
 
+/**
+ * Whether a file is as {@link writeFailure} left it. A failure records the hash of its scenario. Without one, only the
+ * layout shows an edit.
+ */
+export function isAsWritten(json: string): boolean {
+  try {
+    const {
+      version: _version,
+      failure,
+      ...fields
+    } = JSON.parse(json) as { version?: number; failure?: RecordedFailure };
+    const scenario = readScenario(json);
+    if (failure !== undefined) return failure.scenarioHash === hashOf(scenario);
+    // The first spread keeps the order of the file's keys, and the last one that of the keys inside them.
+    const isSameLayout = json === writeScenario({ ...fields, ...scenario, ...fields });
+    return isSameLayout && !/"(?:repeat|\$schema)":/.test(json);
+  } catch {
+    return false;
+  }
+}
+
 /** Says whether the recorded failure reproduced, and whether and why the run differs from the recorded one. */
 export function compareWithRecord(
   recorded: RecordedFailure,

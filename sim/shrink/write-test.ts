@@ -58,6 +58,19 @@ export function writeTest(
   return `${lines.join("\n")}\n`;
 }
 
+const WRITTEN_START =
+  /^\/\*\* .*\nimport .* from "vitest";\nimport .*\n\nconst SCENARIO = scenario\(\{(?:\n(?: +[^ /\n].*\n)+)?\}\);\n(?:\/\*\* .*\nconst SEEDS = \d+;\n)?/;
+
+/** Whether a test has only the statements that {@link writeTest} writes. Their values are not compared. */
+export function isWrittenTest(text: string): boolean {
+  if (!WRITTEN_START.test(text)) return false;
+  const bodies = [1, RUNS_MAX].flatMap((runs) => [...invariantHolds(runs), ...bugCaught(runs, '""', "")]);
+  const known = new Set(["", 'test("", () => {', ...bodies, "});"]);
+  const tests = text.replace(WRITTEN_START, "");
+  const withoutStrings = tests.replace(/"(?:[^"\\\n]|\\.)*"/g, '""').replaceAll(', ""', "");
+  return withoutStrings.split("\n").every((line) => known.has(line));
+}
+
 function invariantHolds(runs: number): string[] {
   if (runs === 1) return ["  expect(runScenario(SCENARIO).violation).toBeUndefined();"];
   return [

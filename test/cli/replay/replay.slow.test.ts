@@ -67,6 +67,7 @@ test("replay: given the saved run of a user's test, says to rerun that test with
 });
 
 test("replay: a seed gives the same run as in explore, and so does its saved file", async () => {
+  rmSync(file, { force: true });
   expect(await run("5", { servers: [3, 3], only: ["crash"], save: file, verbose: true })).toBe(0);
   const drawn = drawScenario(5, { servers: 3, only: ["crash"] });
   expect(readScenario(readFileSync(file, "utf8"))).toEqual({ ...drawn, failFast: true });
@@ -145,6 +146,7 @@ test("replay --step: Enter shows one line, a number N lines, q quits; state chan
 });
 
 test("replay of a saved failure says whether it reproduced, and why the run differs if it does", async () => {
+  rmSync(file, { force: true });
   await run("power-loss-at-current-epoch-write", { mutant: ["epoch-before-log"], save: file });
   const saved = readFileSync(file, "utf8");
   const again = async (content: string, options: Partial<ReplayOptions> = {}) => {

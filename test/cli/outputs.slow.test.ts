@@ -1,0 +1,82 @@
+/** No command replaces a user's file, and each replaces its own earlier output. */
+import { once } from "node:events";
+import fs from "node:fs";
+import net from "node:net";
+import path from "node:path";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
+import { testWith } from "../support/features.ts";
+import { directoryForFile } from "../support/file-directory.ts";
+import { runVivarium } from "../support/launch.ts";
+import { ROOT } from "../support/project.ts";
+import { OUTPUTS } from "./outputs.ts";
+
+const MINE = JSON.stringify({ phases: [], clients: [{ steps: [{ at: 300, op: "create", path: "/a" }] }] });
+const root = directoryForFile("vivarium-outputs-");
+let cwd;
+const at = (name) => path.resolve(cwd, name);
+const read = (name) => fs.readFileSync(at(name), "utf8");
+const run = (line, options) => runVivarium(line.split(" "), { cwd, timeout: 60_000, ...options });
+const refusal = (text) => ({ status: 2, stdout: "", stderr: expect.stringContaining(text) });
+
+function write(name, text) {
+  fs.mkdirSync(path.dirname(at(name)), { recursive: true });
+  fs.writeFileSync(at(name), text);
+}
+
+beforeEach(() => {
+  cwd = fs.mkdtempSync(path.join(root, "t"));
+  write("a.json", MINE);
+});
+
+test.each(OUTPUTS)("%s: `%s` keeps %j", async (_flag, line, files, message) => {
+  const server = net.createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  write("campaign/report.json", read(path.join(ROOT, "test/compat/fixtures/0.7.0/failed-campaign/report.json")));
+  for (const file of files) write(file, MINE);
+  const { stdout, stderr } = run(line.replace("SERVER", `127.0.0.1:${server.address().port}`));
+  for (const file of files) expect(read(file)).toBe(MINE);
+  expect(stdout + stderr).toMatch(message);
+});
+
+test.each(["--save s.json --history h.json --html p.html", "--history h.edn", "--junit j.xml"])(
+  "replay %s replaces its earlier output",
+  (flags) => {
+    for (const what of ["a.json", "two-leaders"]) expect(run(`replay ${what} ${flags}`).status).toBe(0);
+  },
+);
+
+test("replay checks every output before it runs or writes anything", () => {
+  expect(run("replay a.json --save new --html a.json")).toMatchObject(refusal("it exists and is not"));
+  expect(run("replay a.json --save new --history .")).toMatchObject(refusal("it is a directory"));
+  expect(run("replay a.json --save new --history ./new")).toMatchObject(refusal("--save and --history both name"));
+  expect(fs.readdirSync(cwd)).toEqual(["a.json"]);
+});
+
+testWith("symbolic links")("replay follows links to an input, and to an output that does not exist yet", () => {
+  fs.symlinkSync("a.json", at("input"));
+  fs.symlinkSync("new", at("output"));
+  expect(run("replay a.json --history input")).toMatchObject(refusal("it exists and is not"));
+  expect(run("replay a.json --save new --html output")).toMatchObject(refusal("both name"));
+});
+
+test.each([
+  ["b.json", `${MINE} // my comment`],
+  ["b.json", MINE.replace('"at"', '"repeat":{"times":2,"every":10},"at"')],
+  ["b.mjs", `export default ${MINE}`],
+])("replay --save does not update %s if that loses something: %s", (name, text) => {
+  write(name, text);
+  expect(run(`replay ${name} --save ./${name}`)).toMatchObject(refusal("saving would lose"));
+  expect(read(name)).toBe(text);
+});
+
+testWith("a POSIX shell")("replay writes to /dev/null, and appends to a log behind /dev/stdout", () => {
+  write("log", "earlier\n");
+  const log = fs.openSync(at("log"), "a");
+  const { status } = run("replay a.json --save /dev/null --html /dev/null --history /dev/stdout", {
+    stdio: ["ignore", log, "pipe"],
+  });
+  fs.closeSync(log);
+  expect(status).toBe(0);
+  expect(read("log")).toMatch(/^earlier\n\{"model":"zookeeper".*\nPassed\.\n$/s);
+});
