@@ -17,7 +17,7 @@ import type { Model, Part } from "./model.ts";
 import { START, Timeline } from "./timeline.ts";
 import { findTwins } from "./twins.ts";
 import type { Violation } from "./verdict.ts";
-import { describe } from "./verdict.ts";
+import { describe, printable } from "./verdict.ts";
 
 /** How many placed and how many pending operations a report shows. */
 const LINES = 5;
@@ -142,7 +142,7 @@ export class PartSearch<State, Input, Output> {
     }
     const prefix = Array.from(longest, (i) => this.#operations[i]!);
     const concurrent = concurrentIndices.map((i) => this.#operations[i]!);
-    return { kind: "violation", operation: culprit, prefix, concurrent, explanation: lines.join("\n") };
+    return { kind: "violation", operation: culprit, prefix, concurrent, explanation: lines.map(printable).join("\n") };
   }
 
   /** Places every read that is valid in this state, and finds the deadline on the way. */

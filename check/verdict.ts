@@ -41,7 +41,12 @@ export function describe<State, Input, Output>(
   const { process, called, returned } = operation;
   const what = summarize(operation, model);
   const until = returned === Infinity ? "no answer" : `answered at ${returned}`;
-  return `process ${process}: ${what} (called at ${called}, ${until})`;
+  return printable(`process ${process}: ${what} (called at ${called}, ${until})`);
+}
+
+/** As in core/base/printable.ts, which the checker may not import. */
+export function printable(text: string): string {
+  return text.replace(/[\p{Cc}\u2028\u2029]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
 export function summarize<State, Input, Output>(

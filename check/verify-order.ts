@@ -11,7 +11,7 @@ import type { History, Operation } from "./history.ts";
 import { assertWellFormed, HistoryError } from "./history.ts";
 import type { Model } from "./model.ts";
 import type { Verdict, Violation } from "./verdict.ts";
-import { describe } from "./verdict.ts";
+import { describe, printable } from "./verdict.ts";
 import { warnOfUnknownLimits } from "./unknown-limits.ts";
 
 /**
@@ -110,7 +110,7 @@ function checkModel<State, Input, Output>(
         const last = operations[index - 1];
         const lines = [`The claimed order has no place for\n  ${describe(operation, model)}`];
         if (last !== undefined) lines.push(`right after\n  ${describe(last, model)}`);
-        if (model.describeState !== undefined) lines.push(`when ${model.describeState(state)}.`);
+        if (model.describeState !== undefined) lines.push(printable(`when ${model.describeState(state)}.`));
         return { kind: "violation", operation, explanation: lines.join("\n") };
       }
       state = after;

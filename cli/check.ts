@@ -25,6 +25,7 @@ import { writePage } from "./options/page.ts";
 import { UsageError } from "./options/usage.ts";
 import { checkOutputs } from "./options/output.ts";
 import { RUN_PAGE } from "./options/output-kinds.ts";
+import { escapeControls, escapeLine } from "../core/base/printable.ts";
 
 interface CheckOptions extends PageOptions {
   readonly model?: string;
@@ -88,7 +89,8 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     recorded = readHistory(decodeText(readFileSync(file === "-" ? 0 : file)));
     const modelName = options.model ?? recorded.model ?? guessModel(recorded);
     if (options.to !== undefined) {
-      process.stdout.write(options.to === "edn" ? writeEdn(recorded) : writeJson(recorded, modelName));
+      const converted = options.to === "edn" ? writeEdn(recorded) : writeJson(recorded, modelName);
+      process.stdout.write(process.stdout.isTTY ? escapeControls(converted) : converted);
       return Exit.linearizable;
     }
     const known = modelName !== undefined && Object.hasOwn(MODELS, modelName) ? MODELS[modelName] : undefined;
@@ -100,8 +102,7 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     if (problem !== undefined) return printError(name, problem);
     if (recorded.operations.every(({ returned }) => returned === Infinity))
       return printError(name, "no operation in it returned, so there is nothing to check");
-    for (const warning of findIgnored(recorded, modelName!))
-      process.stderr.write(`vivarium check: ${name}: warning: ${warning}\n`);
+    for (const warning of findIgnored(recorded, modelName!)) complain(name, `warning: ${warning}`);
     const limits = options.steps === undefined ? {} : { steps: options.steps };
     const model = options.initial === undefined ? known.model : beginningWith(known.model, options.initial);
     const verdict = (options.claimed ? verifyOrder : findOrder)(recorded, model, limits);
@@ -137,7 +138,7 @@ function report(verdict: Verdict, { operations }: Recorded, model: string): numb
       process.stdout.write(`linearizable (${what})\n`);
       return Exit.linearizable;
     case "violation":
-      process.stdout.write(`not linearizable (${what})\n\n${verdict.explanation}\n`);
+      process.stdout.write(`not linearizable (${what})\n\n${escapeControls(verdict.explanation)}\n`);
       return Exit.violation;
     case "undecided":
       process.stdout.write(`undecided after ${verdict.steps} steps (${what}); --steps allows more\n`);
@@ -145,8 +146,12 @@ function report(verdict: Verdict, { operations }: Recorded, model: string): numb
   }
 }
 
+function complain(name: string, problem: string): void {
+  process.stderr.write(`vivarium check: ${escapeLine(name)}: ${escapeLine(problem)}\n`);
+}
+
 function printError(name: string, problem: string): number {
-  process.stderr.write(`vivarium check: ${name}: ${problem}\n`);
+  complain(name, problem);
   return Exit.badInput;
 }
 

@@ -1,6 +1,7 @@
 /** `vivarium doctor zoo.cfg`: a read-only check before a migration. */
 import type { Command } from "commander";
 import { diagnoseWithVariables } from "../net/container/doctor.ts";
+import { escapeControls, printable } from "../core/base/printable.ts";
 
 const HELP = `
 Checks the configuration, data directory, key stores and ports, and changes nothing.
@@ -21,9 +22,10 @@ export function register(command: Command): void {
     .addHelpText("after", HELP)
     .action(async (file: string, options: { readonly json?: true }) => {
       const diagnosis = await diagnoseWithVariables(file, process.env);
-      const lines = diagnosis.findings.map(({ severity, message }) => `${severity.padEnd(8)}${message}`);
+      const lines = diagnosis.findings.map(({ severity, message }) => `${severity.padEnd(8)}${printable(message)}`);
       lines.push(diagnosis.ok ? "Check passed" : "Check failed");
-      process.stdout.write(`${options.json ? JSON.stringify(diagnosis, null, 2) : lines.join("\n")}\n`);
+      const text = options.json ? JSON.stringify(diagnosis, null, 2) : lines.join("\n");
+      process.stdout.write(`${escapeControls(text)}\n`);
       process.exitCode = diagnosis.ok ? 0 : 1;
     });
 }

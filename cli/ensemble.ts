@@ -18,6 +18,7 @@ import { HAS_TERMINAL, isEcho } from "../real/servers/signals.ts";
 import type { Report } from "../real/servers/supervision.ts";
 import { whole } from "./options/integer.ts";
 import type { EnsembleOptions } from "./ensemble-options.ts";
+import { escapeLine, formatComplaint } from "../core/base/printable.ts";
 
 const SERVERS_MAX = 9;
 const RESTART_MS = 1000;
@@ -77,7 +78,7 @@ async function runEnsemble(options: EnsembleOptions): Promise<number> {
     return await new LocalEnsemble(servers, options).run();
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
-    process.stderr.write(`vivarium: ${error.message}\n`);
+    process.stderr.write(`${formatComplaint(error.message)}\n`);
     return error.exitCode;
   } finally {
     if (lock !== undefined) releaseDirectory(lock);
@@ -172,7 +173,7 @@ class LocalEnsemble {
     const { pid } = this.#members.find(({ server }) => server.id === leader)!;
     standardOutput().write(`
   A ZooKeeper ensemble is listening on ${hosts}
-  Its data and logs are in ${path.resolve(this.#options.dataDir)}
+  Its data and logs are in ${escapeLine(path.resolve(this.#options.dataDir))}
   In another terminal:   npx vivarium shell -server ${hosts}
   Status page:           ${page}
   To see a fail-over:    ${killCommand(pid!)}
@@ -189,7 +190,7 @@ class LocalEnsemble {
     // A server that failed during startup would fail again, unless a signal or a clean exit ended it.
     if (!started && signal === null && code !== 0) {
       process.stderr.write(
-        `vivarium: server ${id}: ${stderr === "" ? `${how}; see ${logFile}` : withoutPrefix(stderr)}\n`,
+        `vivarium: server ${id}: ${stderr === "" ? `${how}; see ${escapeLine(logFile)}` : withoutPrefix(stderr)}\n`,
       );
       return void this.#stop(code ?? ExitCode.unexpected);
     }
@@ -231,7 +232,7 @@ class LocalEnsemble {
 function printLine(line: string): void {
   const now = new Date();
   const clock = `${now.toTimeString().slice(0, 8)}.${String(now.getMilliseconds()).padStart(3, "0")}`;
-  standardOutput().write(`${clock} ${line}\n`);
+  standardOutput().write(`${clock} ${escapeLine(line)}\n`);
 }
 
 /** Removes the server's "vivarium: " prefix, because the caller prints its own. */

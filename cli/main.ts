@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { Command } from "commander";
 import { addAliases } from "./options/aliases.ts";
 import { SUBCOMMANDS } from "./subcommands.ts";
+import { escapeControls } from "../core/base/printable.ts";
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   // `serve`, `explore` and others add their own listener, and keep running.
@@ -19,6 +20,8 @@ const program = new Command("vivarium")
   // Options belong to the command that they come after: "explore" and "explore merge" both have an --out.
   .enablePositionalOptions()
   .showHelpAfterError("(vivarium --help lists the commands)")
+  // A shell's wildcard can put the name of any file into the message.
+  .configureOutput({ outputError: (text, write) => write(escapeControls(text)) })
   .exitOverride((error) => {
     // ZooKeeper's exit code for an invalid invocation is 2; commander's is 1.
     process.exit(error.exitCode === 0 ? 0 : 2);

@@ -5,7 +5,7 @@ import path from "node:path";
 import tls from "node:tls";
 import type { Command } from "commander";
 import { cite } from "../core/base/manual.ts";
-import { printable } from "../core/base/printable.ts";
+import { escapeLine } from "../core/base/printable.ts";
 import { isZooKeeperError } from "../core/client/errors.ts";
 import { parseConnectString } from "../core/client/hosts.ts";
 import { ASK_WHY } from "../core/protocol/words.ts";
@@ -62,7 +62,7 @@ async function printStatusOf(given: string | undefined): Promise<boolean> {
     const target = targetAt(given);
     return target !== undefined && printStatus(target);
   }
-  process.stderr.write(`Using config: ${given}\n`);
+  process.stderr.write(`Using config: ${escapeLine(given)}\n`);
   const target = targetIn(given);
   if (target !== undefined) return printStatus(target);
   process.stdout.write("Unable to find either secure or unsecure client port in any configs. Terminating.\n");
@@ -72,7 +72,7 @@ async function printStatusOf(given: string | undefined): Promise<boolean> {
 /** Standard output has only Apache's lines. The cause of a failure goes to standard error. */
 async function printStatus(target: Target): Promise<boolean> {
   const { host, port, isSecure } = target;
-  process.stdout.write(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isSecure}.\n`);
+  process.stdout.write(`Client port found: ${port}. Client address: ${escapeLine(host)}. Client SSL: ${isSecure}.\n`);
   let answer = "";
   try {
     answer = await ask(target, "srvr");
@@ -80,7 +80,7 @@ async function printStatus(target: Target): Promise<boolean> {
     // One of our servers may also serve while another waits beside it, or while it takes no writes.
     if (mode === undefined || /vivarium/i.test(answer)) await printWaitReason(target);
     if (mode === undefined) throw new Error(answer.split("\n")[0] || "the server closed the connection");
-    process.stdout.write(`${printable(mode)}\n`);
+    process.stdout.write(`${escapeLine(mode)}\n`);
     return true;
   } catch (error) {
     printError(detailOf(error as Error));
@@ -163,7 +163,7 @@ function hasClientPort({ clientPort, secureClientPort }: ServeConfig): boolean {
 async function printWaitReason(target: Target): Promise<void> {
   const answer = await ask(target, `srvr${ASK_WHY}`).catch(() => "");
   for (const [line, label] of answer.matchAll(/^(Waiting|Command|Name|Warning): .*$/gm))
-    process.stderr.write(`${printable(line)}${label === "Command" || label === "Name" ? "" : "."}\n`);
+    process.stderr.write(`${escapeLine(line)}${label === "Command" || label === "Name" ? "" : "."}\n`);
 }
 
 async function ask({ host, port, isSecure, storesFrom }: Target, question: string): Promise<string> {
@@ -190,5 +190,5 @@ function tlsOptions(zooCfg: string | undefined): (tls.ConnectionOptions & Socket
 }
 
 function printError(message: string): void {
-  process.stderr.write(`vivarium: ${printable(message)}\n`);
+  process.stderr.write(`vivarium: ${escapeLine(message)}\n`);
 }

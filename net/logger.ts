@@ -1,7 +1,7 @@
 /** Formats log lines as pino's JSON, or as text for a terminal. Uses no library, to keep the server's start fast. */
 import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
-import { printable } from "../core/base/printable.ts";
+import { escapeControls, escapeLine } from "../core/base/printable.ts";
 import { standardErrorQueue, standardOutputQueue } from "./log-output.ts";
 import type { LogOutputQueue } from "./log-output.ts";
 import { plain, toJsonValue } from "./plain-logger.ts";
@@ -50,7 +50,7 @@ export function standardOutput(): LogOutputQueue {
 
 function jsonLine(level: LogLevel, message: string, fields: Fields): string {
   const head = { level: NUMBERS[level], time: Date.now(), pid: process.pid };
-  return JSON.stringify({ ...head, ...fields, msg: message }, toJsonValue);
+  return escapeControls(JSON.stringify({ ...head, ...fields, msg: message }, toJsonValue));
 }
 
 /** `12:34:56.789 info  message key=value …`, in local time; an error's stack below. */
@@ -59,5 +59,5 @@ function textLine(level: LogLevel, message: string, { error, ...fields }: Fields
   const clock = `${now.toTimeString().slice(0, 8)}.${String(now.getMilliseconds()).padStart(3, "0")}`;
   const rest = Object.entries(fields).map(([key, value]) => ` ${key}=${plain(value)}`);
   const stack = error === undefined ? "" : `\n${error instanceof Error ? error.stack : plain(error)}`;
-  return `${clock} ${level.padEnd(5)} ${printable(message + rest.join(""))}${stack}`;
+  return `${clock} ${level.padEnd(5)} ${escapeLine(message + rest.join(""))}${escapeControls(stack)}`;
 }

@@ -21,6 +21,7 @@ import { Invocation } from "./invocation.ts";
 import { removeReport } from "./report-files.ts";
 import type { TimeUnit } from "../options/time.ts";
 import { wholeDuration } from "../options/time.ts";
+import { formatComplaint } from "../../core/base/printable.ts";
 
 interface ChaosOptions extends Partial<Settings>, Partial<Choices>, Partial<Omit<Workload, "command">> {
   readonly schedule?: string;
@@ -162,7 +163,7 @@ async function chaos(command: readonly string[], options: ChaosOptions): Promise
       return 128 + constants.signals[interrupt.signal.reason as NodeJS.Signals];
     }
     if (!(error instanceof UsageError || error instanceof StartError || "syscall" in Object(error))) throw error;
-    console.error(`vivarium: ${(error as Error).message}`);
+    console.error(formatComplaint((error as Error).message));
     return 2;
   }
 }

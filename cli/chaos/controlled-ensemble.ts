@@ -22,6 +22,7 @@ import { Sections } from "../../real/chaos/sections.ts";
 import { START_MS, waitFor } from "../../real/chaos/wait.ts";
 import type { OutputKind } from "../../net/output-file.ts";
 import { requireOwnFile } from "../../real/servers/layout.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 
 const CONTROL_FILE: OutputKind = {
   name: "the control file of an ensemble",
@@ -90,9 +91,9 @@ export async function runControlled(options: EnsembleOptions, print: Print): Pro
     renameSync(`${file}.tmp`, file);
     standardOutput().write(`
   A ZooKeeper ensemble is listening on ${hosts}
-  Its data and logs are in ${dataDir}
+  Its data and logs are in ${escapeLine(dataDir)}
   Control API:   ${url} (faults call this connect string client1)
-  Its token:     ${file}
+  Its token:     ${escapeLine(file)}
   To stop it:    Ctrl-C
 
 `);

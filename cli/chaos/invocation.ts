@@ -25,6 +25,7 @@ import { renderPage } from "../../viewer/html.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import { quoted } from "../options/usage.ts";
 import { writeReport } from "./report-files.ts";
+import { escapeControls, printable } from "../../core/base/printable.ts";
 
 export interface Choices extends Search {
   readonly shrinkSeconds: number;
@@ -56,10 +57,10 @@ export class Invocation {
   /** Returns the exit code. */
   async run(signal: AbortSignal): Promise<number> {
     const { servers, clients, sessionTimeout } = this.#given;
-    console.log(
+    print(
       `${plural(this.#choices.runs, "run")} with ${plural(servers, "server")} and ${plural(clients + this.#workload.with.length, "client")}; sessions time out after ${sessionTimeout} ms.`,
     );
-    console.log(NOT_DETERMINISTIC);
+    print(NOT_DETERMINISTIC);
     this.#report();
     let error: string | undefined;
     try {
@@ -70,7 +71,7 @@ export class Invocation {
       const { failed, summary } = this.#campaign;
       if (!failed?.isBaseline) printSummary(summary, failed !== undefined);
       warn(summary.warnings);
-      for (const note of summary.notes) console.log(`Note: ${note}`);
+      for (const note of summary.notes) print(`Note: ${note}`);
       if (failed !== undefined) await this.#explain(failed, signal);
       this.#finished = true;
       return failed === undefined ? 0 : 1;
@@ -85,80 +86,80 @@ export class Invocation {
   #printRun({ name, outcome, isBaseline, struck }: Ran): void {
     const { failure, lasted, schedule, outputs, recording, account } = outcome;
     const rest = isBaseline ? `recorded: ${plural(recording.steps.length, "step")}` : `struck: ${formatCounts(struck)}`;
-    console.log(`${name} ${failure ? "FAILED" : "passed"} in ${(lasted / 1000).toFixed(1)} s; ${rest}`);
+    print(`${name} ${failure ? "FAILED" : "passed"} in ${(lasted / 1000).toFixed(1)} s; ${rest}`);
     const { verbose } = this.#choices;
     for (const [i, one] of schedule.faults.entries()) {
       const result = account.faults[i]!.outcome;
       const isMissed = result === "never struck" || result === "no effect";
       if (verbose || (isMissed && "faults" in this.#given))
-        console.log(`  ${isMissed ? result : "struck"}: ${describePlanned(one)}`);
+        print(`  ${isMissed ? result : "struck"}: ${printable(describePlanned(one))}`);
     }
-    if (verbose) for (const [client, output] of outputs) console.log([`  ${client}:`, ...tailOf(output)].join("\n"));
+    if (verbose) for (const [client, output] of outputs) print([`  ${client}:`, ...tailOf(output)].join("\n"));
   }
 
   #onStall(name: string, outcome: Outcome, stall: string, isFirst: boolean): string {
-    console.log(`${name} does not count: ${stall}, with no fault to explain it. Then ${outcome.failure!.what}.`);
+    print(`${name} does not count: ${stall}, with no fault to explain it. Then ${outcome.failure!.what}.`);
     mkdirSync(this.#choices.out, { recursive: true });
     const directory = mkdtempSync(path.join(this.#choices.out, `stalled-seed-${outcome.schedule.seed}-`));
     saveRun(directory, outcome, pageOf);
-    if (isFirst) for (const line of describeFailure(outcome, directory).details) console.log(line);
-    console.log(`  This attempt is saved in ${directory}`);
+    if (isFirst) for (const line of describeFailure(outcome, directory).details) print(line);
+    print(`  This attempt is saved in ${directory}`);
     return directory;
   }
 
   async #explain({ outcome, isBaseline }: Ran, signal: AbortSignal): Promise<void> {
     const { out, shrinkSeconds, repeat } = this.#choices;
-    console.log(`\n${outcome.failure!.invariant}: ${outcome.failure!.what}`);
+    print(`\n${outcome.failure!.invariant}: ${outcome.failure!.what}`);
     const saved = new SavedFailure(outcome, {
       workload: this.#workload,
       out,
       pace: this.#campaign.pace,
       signal,
       renderPage: pageOf,
-      print: console.log,
+      print,
     });
     const { details, faults } = describeFailure(outcome, saved.firstDirectory);
-    for (const line of details) console.log(line);
-    if (isBaseline) console.log("\nThe command is broken by itself: it fails without any fault, so none was tried.");
+    for (const line of details) print(line);
+    if (isBaseline) print("\nThe command is broken by itself: it fails without any fault, so none was tried.");
     const mayBeService = outcome.failure!.signature === "command did not finish" && outcome.struck.length === 0;
-    if (mayBeService) console.log("If it is a service that runs until it is stopped, add --duration 10.");
+    if (mayBeService) print("If it is a service that runs until it is stopped, add --duration 10.");
     this.#saved = saved;
     this.#finished = true;
     this.#report();
-    console.log(`\nSaved in ${saved.directory}`);
+    print(`\nSaved in ${saved.directory}`);
     if (shrinkSeconds > 0 && faults.length > 0) {
-      console.log(`Shrinking ${plural(faults.length, "fault")} for about ${shrinkSeconds} s`);
+      print(`Shrinking ${plural(faults.length, "fault")} for about ${shrinkSeconds} s`);
       await saved.shrink(shrinkSeconds);
       this.#report();
     }
     if (saved.outcome.failure !== outcome.failure) {
       const shrunk = describeFailure(saved.outcome, saved.directory);
-      console.log([`\nAfter shrinking, ${shrunk.invariant}: ${shrunk.what}`, ...shrunk.details].join("\n"));
-      console.log(
+      print([`\nAfter shrinking, ${shrunk.invariant}: ${shrunk.what}`, ...shrunk.details].join("\n"));
+      print(
         `If that is another bug than above, this repeats the first failure: ${this.#replay(saved.firstDirectory)}\n`,
       );
     }
     this.#printSaved(saved, isBaseline);
     if (repeat === 0 || isBaseline || mayBeService) return;
-    console.log(`Repeating it ${plural(repeat, "time")}; Ctrl-C keeps the files`);
+    print(`Repeating it ${plural(repeat, "time")}; Ctrl-C keeps the files`);
     this.#reproduced = { times: await saved.repeat(repeat), of: repeat };
     const rate = `The saved schedule reproduced the failure in ${this.#reproduced.times} of ${plural(repeat, "run")}.`;
     appendFileSync(saved.file("timeline.txt"), `${rate}\n`);
-    console.log(rate);
+    print(rate);
   }
 
   #printSaved(saved: SavedFailure, isBaseline: boolean): void {
     const { schedule, failure } = saved.outcome;
     const { faults, containerCheck } = schedule;
-    if (faults.length > 0) console.log(`The saved schedule has ${plural(faults.length, "fault")}:`);
-    else if (!isBaseline) console.log("The command fails without any scheduled fault.");
-    for (const planned of faults) console.log(`  ${describePlanned(planned)}`);
+    if (faults.length > 0) print(`The saved schedule has ${plural(faults.length, "fault")}:`);
+    else if (!isBaseline) print("The command fails without any scheduled fault.");
+    for (const planned of faults) print(`  ${printable(describePlanned(planned))}`);
     if (containerCheck === EAGER_CONTAINER_CHECK)
-      console.log(`  and the servers remove empty containers every ${containerCheck} ms`);
+      print(`  and the servers remove empty containers every ${containerCheck} ms`);
     warn([...failure!.kept.warnings]);
     if (failure!.kept.files.size > 0)
-      console.log(`Kept:     ${plural(failure!.kept.files.size, "file")} of the failing run, in ${saved.directory}`);
-    console.log(
+      print(`Kept:     ${plural(failure!.kept.files.size, "file")} of the failing run, in ${saved.directory}`);
+    print(
       `Timeline: ${saved.file("timeline.txt")}\nRun page: ${saved.file("run.html")}\nReplay:   ${this.#replay(saved.directory)}`,
     );
   }
@@ -195,18 +196,17 @@ export class Invocation {
 }
 
 function printSummary({ passed, struck, missed, entries, faultPoints, writes }: Summary, hasFailed: boolean): void {
-  console.log(
+  print(
     `\n${plural(passed, "run")} passed${hasFailed ? ", 1 failed" : ""}. Faults struck: ${formatCounts(struck)}.${missed > 0 ? ` Scheduled but never struck, or without effect: ${missed}.` : ""}`,
   );
-  if (entries > 0) console.log(`Critical sections were entered ${plural(entries, "time")}.`);
+  if (entries > 0) print(`Critical sections were entered ${plural(entries, "time")}.`);
   if (hasFailed) return;
-  for (const line of formatCoverage(faultPoints)) console.log(line);
-  if (writes.recorded > 0)
-    console.log(`lost replies: tried ${grouped(writes.tried)} of ${plural(writes.recorded, "write")}`);
+  for (const line of formatCoverage(faultPoints)) print(line);
+  if (writes.recorded > 0) print(`lost replies: tried ${grouped(writes.tried)} of ${plural(writes.recorded, "write")}`);
 }
 
 function warn(warnings: readonly string[]): void {
-  for (const warning of warnings) console.log(`Warning: ${warning}`);
+  for (const warning of warnings) print(`Warning: ${printable(warning)}`);
 }
 
 function formatCounts(counts: Readonly<Record<string, number>>): string {
@@ -215,4 +215,8 @@ function formatCounts(counts: Readonly<Record<string, number>>): string {
       .map(([name, count]) => `${count} ${name}`)
       .join(", ") || "none"
   );
+}
+
+function print(text: string): void {
+  console.log(escapeControls(text));
 }

@@ -9,6 +9,7 @@ import { hasEpochs, historyOf } from "../../net/data/dry-runs.ts";
 import { kindOfFile } from "../../net/data/read-files.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import { RECORD_BYTES_MAX } from "./inspect.ts";
+import { formatComplaint } from "../../core/base/printable.ts";
 
 export interface LogDirOption {
   readonly logDir?: string | undefined;
@@ -24,7 +25,7 @@ export async function run(action: () => Promise<boolean>, command: string = "dat
       (error instanceof Error && "syscall" in error)
     ))
       throw error;
-    process.stderr.write(`vivarium ${command}: ${error.message}\n`);
+    process.stderr.write(`${formatComplaint(error.message, `vivarium ${command}`)}\n`);
     process.exitCode = error instanceof StartError ? error.exitCode : ExitCode.dataDirectory;
   }
 }

@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { formatSession } from "../../core/base/ids.ts";
 import type { SessionId } from "../../core/base/ids.ts";
-import { printable } from "../../core/base/printable.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { opName } from "../../core/protocol/op-codes.ts";
 import type { Txn } from "../../core/protocol/txns.ts";
@@ -12,7 +12,6 @@ import type { LoadedSnapshot } from "../../core/storage/snapshot-loading.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { PreorderCursor } from "../../core/tree/preorder-cursor.ts";
-import { escapeControls } from "../shell/terminal.ts";
 
 export type DataRecord = { readonly type: string } & Readonly<Record<string, unknown>>;
 
@@ -86,7 +85,7 @@ export function recordLine({ type, ...fields }: DataRecord): string {
 
 /** Prints one line, with backpressure. A file's control characters, also those of direction, never reach the terminal. */
 export async function say(line: string, stream: NodeJS.WriteStream = process.stdout): Promise<void> {
-  const safe = escapeControls(printable(line));
+  const safe = escapeLine(line);
   // Unlike "drain", the callback also comes if the write fails.
   await new Promise((resolve) => stream.write(`${safe}\n`, resolve) && resolve(undefined));
 }

@@ -16,6 +16,7 @@ import { addOptions, choicesOf, formatEmptyShard, HANG_SECONDS, seedsOf, VERBOSE
 import { list } from "../../sim/base/text.ts";
 import { Exploration } from "./run.ts";
 import { tuneForSimulations } from "../workers/v8-flags.ts";
+import { escapeLine, formatComplaint } from "../../core/base/printable.ts";
 
 export function register(command: Command): void {
   tuneForSimulations();
@@ -39,7 +40,7 @@ async function withErrorExit(run: () => number | Promise<number>): Promise<numbe
     return await run();
   } catch (error) {
     if (!(error instanceof StartError || error instanceof ReportError)) throw error;
-    process.stderr.write(`vivarium: ${error.message}\n`);
+    process.stderr.write(`${formatComplaint(error.message)}\n`);
     return ExitCode.invocation;
   }
 }
@@ -66,7 +67,7 @@ function merge(directories: readonly string[], out: string | undefined, verbose 
   }
   const open = parts.filter((part) => !part.report.finished).map(({ name }) => name);
   const more = open.length === 0 ? [] : [`not finished: ${list(open)}; rerun the original command to resume`];
-  process.stdout.write(`${[...more, ...formatCampaign(report, verbose)].join("\n")}\n`);
+  process.stdout.write(`${[...more, ...formatCampaign(report, verbose)].map(escapeLine).join("\n")}\n`);
   return report.failures.length === 0 ? 0 : 1;
 }
 

@@ -22,10 +22,11 @@ import type { ExploreOptions } from "./options.ts";
 import { HANG_SECONDS } from "./options.ts";
 import { freeStem } from "../../net/output-file.ts";
 import { RUN_PAGE } from "../options/output-kinds.ts";
+import { escapeControls, printable } from "../../core/base/printable.ts";
 
 const DEFAULT_DIRECTORY = "data/failures";
 
-const print = (text: string): void => void process.stdout.write(`${text}\n`);
+const print = (text: string): void => void process.stdout.write(`${escapeControls(text)}\n`);
 
 /** Prints and saves a failure as found. Returns a function for the slow steps, which shrinks only if `mayShrink`. */
 export function reportFailure(
@@ -48,7 +49,7 @@ export function reportFailure(
   const name = [...mutants, found.name].join("-");
   const save = (as: string, text: string): void => {
     try {
-      print(`  npx vivarium replay ${quoted(saveScenario(out, as, text))}`);
+      print(`  npx vivarium replay ${printable(quoted(saveScenario(out, as, text)))}`);
     } catch (error) {
       print(`The scenario cannot be saved: ${(error as Error).message}`);
     }

@@ -13,6 +13,7 @@ import type { ExploreOptions } from "./options.ts";
 import { formatEmptyShard } from "./options.ts";
 import { ProgressLine } from "./progress.ts";
 import { HAS_TERMINAL, isEcho } from "../../real/servers/signals.ts";
+import { escapeLine, formatComplaint } from "../../core/base/printable.ts";
 
 const SAVE_MS = 2000;
 /** The shell's exit code for a process that each signal ended. */
@@ -91,7 +92,7 @@ export class Exploration {
     const onInterrupt = (): void => void (interrupted = true);
     process.once("SIGINT", onInterrupt);
     for (const followUp of this.#followUps)
-      await followUp(!interrupted).catch((error: Error) => process.stderr.write(`vivarium: ${error.message}\n`));
+      await followUp(!interrupted).catch((error: Error) => process.stderr.write(`${formatComplaint(error.message)}\n`));
     process.off("SIGINT", onInterrupt);
   }
 
@@ -137,5 +138,5 @@ export class Exploration {
 }
 
 function printLines(lines: readonly string[]): void {
-  process.stdout.write(`${lines.join("\n")}\n`);
+  process.stdout.write(`${lines.map(escapeLine).join("\n")}\n`);
 }

@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { renderPage } from "../../viewer/html.ts";
 import type { PageData } from "../../viewer/recording.ts";
 import { writeOutput } from "./output.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 
 export interface PageOptions {
   readonly html?: string | undefined;
@@ -21,7 +22,7 @@ export async function writePage(
   if (html === undefined && open === undefined) return;
   const file = html ?? path.join(mkdtempSync(path.join(tmpdir(), "vivarium-")), "run.html");
   writeOutput(file, renderPage(record()), { makesDirectories: true });
-  print(`Run page: ${file}`);
+  print(`Run page: ${escapeLine(file)}`);
   if (open === undefined) return;
   try {
     await (await import("open")).default(pathToFileURL(file).href);

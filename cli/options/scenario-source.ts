@@ -22,6 +22,7 @@ import { importUserModule, MODULE_FILE } from "./user-module.ts";
 import { isMutant, suggestMutants } from "./mutants.ts";
 import { nearest } from "../../core/base/nearest.ts";
 import { quoted, UsageError } from "./usage.ts";
+import { printable } from "../../core/base/printable.ts";
 
 export interface Source {
   readonly scenario: Scenario;
@@ -80,11 +81,14 @@ async function fromFile(file: string): Promise<Source> {
     // A JSON scenario may have any name.
     if (MODULE_FILE.test(file) && !/^\s*\{\s*"/.test(text)) text = await exportedJson(file);
   } catch (error) {
-    throw new UsageError(`cannot read ${file}: ${(error as Error).message}`, { cause: error });
+    throw new UsageError(`cannot read ${printable(file)}: ${(error as Error).message}`, { cause: error });
   }
   try {
     if (/^\s*<(!doctype )?html/i.test(text)) return fromPage(text);
-    return { ...readFailure(text), warnings: repeatedKeys(text).map((warning) => `${file}: warning: ${warning}`) };
+    return {
+      ...readFailure(text),
+      warnings: repeatedKeys(text).map((warning) => printable(`${file}: warning: ${warning}`)),
+    };
   } catch (error) {
     if (!(error instanceof ScenarioError)) throw error;
     // Recognize a saved run of testing/report/saved-run.ts.
@@ -92,7 +96,7 @@ async function fromFile(file: string): Promise<Source> {
       const how = `set VIVARIUM_REPLAY=${quoted(file)} and run that test`;
       throw new UsageError(`${file} is a run of a test that uses vivarium/testing: ${how}`, { cause: error });
     }
-    const lines = error.message.split("\n").map((line) => `${file}: ${line}`);
+    const lines = error.message.split("\n").map((line) => `${printable(file)}: ${line}`);
     throw new UsageError(lines.join("\n"), { cause: error });
   }
 }

@@ -45,6 +45,8 @@ import type { Terminal } from "./terminal.ts";
 import { TERMINAL } from "./terminal.ts";
 import { checkOutputs, writeOutput } from "../options/output.ts";
 import { outputsOf, savesInPlace } from "./outputs.ts";
+import { printable } from "../../core/base/printable.ts";
+import { escapeText, escapeTimeline } from "../../sim/timeline/escape.ts";
 
 export function register(command: Command): void {
   tuneForSimulations();
@@ -168,7 +170,7 @@ async function simulate(
   else if (passed && notes.length + mutants.size > 0)
     notes.push("To try the schedule under other latencies, add --latencies 100.");
   notes.push(...hintsOn(result, options));
-  if (notes.length > 0) print(`\n${notes.join("\n")}`);
+  if (notes.length > 0) print(`\n${notes.map(printable).join("\n")}`);
   if (options.save !== undefined) writeOutput(options.save, writeFailure(scenario, mutants, timeline.report, VERSION));
   await writePage(options, () => recordScenario(scenario, mutants), print);
   return result;
@@ -215,8 +217,10 @@ async function printRun(
   print: Terminal["print"],
 ): Promise<void> {
   const [from, until] = spanOf(options);
-  const timeline = { ...fullTimeline, lines: fullTimeline.lines.filter(({ at }) => at >= from && at <= until) };
-  const stops = transcriptLines ?? timeline.lines.map((line) => ({ at: line.at, text: formatLine(line) }));
+  const lines = fullTimeline.lines.filter(({ at }) => at >= from && at <= until);
+  const timeline = escapeTimeline({ ...fullTimeline, lines });
+  const stops =
+    transcriptLines?.map(escapeText) ?? timeline.lines.map((line) => ({ at: line.at, text: formatLine(line) }));
   const ending = [...formatCauses(timeline.causes), ...timeline.verdict];
   if (options.step === true) {
     print(timeline.opening.join("\n"));

@@ -20,6 +20,7 @@ import { departuresOf, formatDepartures } from "../../sim/run/account-notes.ts";
 import type { ReplayOptions } from "./options.ts";
 import type { Result } from "./result.ts";
 import { hintsOn, resultOf } from "./result.ts";
+import { printable } from "../../core/base/printable.ts";
 
 export interface RealReplay extends Pick<RealOptions, "attach"> {
   readonly scenario: Scenario;
@@ -52,7 +53,7 @@ export async function replayForReal(
   ];
   const stretched = slower > 1 ? ` All times are multiplied by ${slower} (--slower).` : "";
   const heading = apache ? `Replayed with Apache ZooKeeper's servers.${stretched}` : "Replayed with real processes.";
-  print([heading, ...leftOut, ...formatIneffective(scenario), ""].join("\n"));
+  print([heading, ...leftOut, ...formatIneffective(scenario), ""].map(printable).join("\n"));
   const interrupted = new AbortController();
   const interrupt = (): void => interrupted.abort(new Interrupted());
   for (const signal of SIGNALS) process.once(signal, interrupt);
@@ -66,11 +67,12 @@ export async function replayForReal(
       signal: interrupted.signal,
     });
     await show(report.timeline);
-    for (const line of remarksOn(replay, report)) print(line);
+    for (const line of remarksOn(replay, report)) print(printable(line));
     const departures = departuresOf(scenario, { faults: report.account.faults, steps: [] });
     const result = resultOf({ ...report, scenario, departures, leftOut }, requireFaults);
     if (report.violation === undefined)
-      for (const line of [...formatDepartures(scenario, departures), ...hintsOn(result, options)]) print(line);
+      for (const line of [...formatDepartures(scenario, departures), ...hintsOn(result, options)])
+        print(printable(line));
     const hosts = { servers: serversOf(scenario), clients: clientsOf(scenario) };
     await writePage(options, () => ({ recording: recordRun({ ...hosts, ...report }) }), print);
     return result;

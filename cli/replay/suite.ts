@@ -10,6 +10,8 @@ import { EXIT_CODES } from "./result.ts";
 import type { Terminal } from "./terminal.ts";
 import { checkOutputs, writeOutput } from "../options/output.ts";
 import { outputsOf } from "./outputs.ts";
+import { printable } from "../../core/base/printable.ts";
+import { escapeViolation } from "../../sim/timeline/escape.ts";
 
 type ReplayOne = (what: string, options: ReplayOptions, terminal: Terminal) => Promise<Result>;
 
@@ -76,7 +78,7 @@ async function entryOf(
   const result = await replayOne(source, options, {
     print: (text) => void lines.push(text),
     complain: terminal.complain,
-    progress: (text) => terminal.progress?.(`${escaped(source)}: ${text}`),
+    progress: (text) => terminal.progress?.(`${printable(source)}: ${text}`),
   }).catch((error: Error): Result => ({ status: "error", verdict: `Could not run: ${error.message}` }));
   return { source, ...result, seconds: Math.round(performance.now() - began) / 1000, output: lines.join("\n") };
 }
@@ -85,19 +87,14 @@ async function entryOf(
 function linesOf({ verdict, violation, skippedExpectation, seed, unmetFaults = [], leftOut = [] }: Entry): string[] {
   const unmet = unmetFaults
     .slice(0, LISTED_MAX)
-    .map(({ index, outcome, fault }) => `seed ${seed}: faults.${index}, ${outcome}: ${fault}`);
+    .map(({ index, outcome, fault }) => `seed ${seed}: faults.${index}, ${outcome}: ${printable(fault)}`);
   const found = violation ?? skippedExpectation;
-  const reasons = found === undefined ? unmet : [`seed ${seed}: ${found.what}`];
-  return [verdict, ...reasons, ...leftOut.slice(0, LISTED_MAX)].flatMap((text) => text.split("\n"));
+  const reasons = found === undefined ? unmet : [`seed ${seed}: ${escapeViolation(found)}`];
+  return [verdict, ...reasons, ...leftOut.slice(0, LISTED_MAX).map(printable)].flatMap((text) => text.split("\n"));
 }
 
 function formatEntry(entry: Entry): string {
-  return `${escaped(entry.source)}: ${linesOf(entry).map(escaped).join("\n    ")}`;
-}
-
-/** A file's name or content must not control the terminal. */
-function escaped(text: string): string {
-  return text.replace(/\p{Cc}/gu, (found) => `\\x${found.charCodeAt(0).toString(16).padStart(2, "0")}`);
+  return `${printable(entry.source)}: ${linesOf(entry).map(printable).join("\n    ")}`;
 }
 
 function formatTotal(

@@ -1,5 +1,6 @@
-/** The output streams of `replay` and `shrink`. */
+/** The output streams of `replay` and `shrink`. They escape every control character but tabs and line ends. */
 import { formatSpan } from "../explore/progress.ts";
+import { escapeControls, escapeLine, formatComplaint } from "../../core/base/printable.ts";
 
 export interface Terminal {
   readonly print: (text: string) => void;
@@ -32,12 +33,12 @@ export function terminalOf(stdout: Stream, stderr: Stream, now: () => number = (
     stream.write(`${text}\n`);
   };
   return {
-    print: (text) => write(stdout, text),
-    complain: (text) => write(stderr, `vivarium: ${text}`),
+    print: (text) => write(stdout, escapeControls(text)),
+    complain: (text) => write(stderr, formatComplaint(text)),
     progress(text) {
       if (now() < dueAt) return;
       dueAt = now() + every;
-      const line = `${text} (${formatSpan((now() - began) / 1000)} so far)`;
+      const line = `${escapeLine(text)} (${formatSpan((now() - began) / 1000)} so far)`;
       isDrawn = stderr.isTTY === true;
       stderr.write(isDrawn ? ERASE_LINE + line.slice(0, (stderr.columns || Infinity) - 1) : `${line}\n`);
     },

@@ -16,6 +16,7 @@ import { formatError } from "./format.ts";
 import { writeLine } from "./terminal.ts";
 import { CommandError } from "./types.ts";
 import { readTime } from "../options/time.ts";
+import { escapeControls } from "../../core/base/printable.ts";
 
 interface ShellOptions {
   readonly server: string;
@@ -133,7 +134,7 @@ function settingsOf(options: ShellOptions, printEvent: ShellSettings["printEvent
 }
 
 async function confirm(question: string): Promise<boolean> {
-  process.stderr.write(`${question} Type yes to continue: `);
+  process.stderr.write(`${escapeControls(question)} Type yes to continue: `);
   const lines = createInterface({ input: process.stdin });
   const answer = await lines[Symbol.asyncIterator]().next();
   lines.close();

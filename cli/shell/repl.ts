@@ -8,7 +8,8 @@ import type { Completion } from "./complete.ts";
 import { LineJoiner, markUndecoded } from "./script.ts";
 import { Exit } from "./session.ts";
 import type { Shell } from "./session.ts";
-import { escapeControls, isEditable, writeLine } from "./terminal.ts";
+import { isEditable, writeLine } from "./terminal.ts";
+import { escapeControls } from "../../core/base/printable.ts";
 
 const HISTORY_LINES = 1000;
 

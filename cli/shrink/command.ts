@@ -33,6 +33,8 @@ import { duration } from "../options/time.ts";
 import type { OutputKind } from "../../net/output-file.ts";
 import { freeStem } from "../../net/output-file.ts";
 import { SAVED_SCENARIO } from "../options/saved-scenario.ts";
+import { printable } from "../../core/base/printable.ts";
+import { escapeTimeline } from "../../sim/timeline/escape.ts";
 
 export interface ShrinkCommandOptions {
   readonly servers?: Choices["servers"];
@@ -112,7 +114,7 @@ export async function shrinkFailure(what: string, options: ShrinkCommandOptions,
     );
     if (shrunk === undefined) {
       const hint = mutants.size === 0 ? "; was it found with --mutant?" : "";
-      throw new UsageError(`all invariants hold in ${scenario.name}: there is no failure to shrink${hint}`);
+      throw new UsageError(`all invariants hold in ${printable(scenario.name)}: there is no failure to shrink${hint}`);
     }
     saveAndPrint(scenario, renamed(shrunk, scenario.name), mutants, out, terminal);
     return 0;
@@ -139,7 +141,7 @@ function saveAndPrint(
   const test = `${stem}.test.ts`;
   const run = timelineOf(scenario, { mutants });
   const written = writeFailure(scenario, mutants, run.report, VERSION);
-  const timelineText = formatTimeline(withCauses(run, scenario, mutants));
+  const timelineText = formatTimeline(escapeTimeline(withCauses(run, scenario, mutants)));
   try {
     replace(file, written);
     replace(test, writeTest(scenario, violation, { mutants: [...mutants], seeds }));
@@ -151,8 +153,8 @@ function saveAndPrint(
   print(`${timelineText}
 
 ${describeShrinking(before, shrunk)}
-  ${file}   npx vivarium replay ${quoted(file)}
-  ${test}   npx vitest run ${quoted(test)}`);
+  ${printable(file)}   npx vivarium replay ${printable(quoted(file))}
+  ${printable(test)}   npx vitest run ${printable(quoted(test))}`);
 }
 
 /** A scenario's name may contain any character. */

@@ -19,6 +19,7 @@ import { seedUpTo } from "../options/seed.ts";
 import { whole } from "../options/integer.ts";
 import { wordingOf } from "../../testing/base/violation.ts";
 import { reworded } from "../../torture/properties.ts";
+import { printable } from "../../core/base/printable.ts";
 
 export interface TortureOptions extends Trials {
   readonly only?: readonly Mode[];
@@ -85,7 +86,7 @@ export async function runTorture(options: TortureOptions, terminal: Terminal): P
   const { print } = terminal;
   const width = Math.max(...only.map(({ title }) => title.length));
   const line = (number: string, title: string, naive: string, careful: string): void =>
-    print(`${number.padStart(2)}  ${title.padEnd(width)}  ${naive.padEnd(16)}  ${careful}`);
+    print(printable(`${number.padStart(2)}  ${title.padEnd(width)}  ${naive.padEnd(16)}  ${careful}`));
   line("", "", "a naive client", client.name);
   const failures: string[] = [];
   let tested = 0;
@@ -103,7 +104,10 @@ export async function runTorture(options: TortureOptions, terminal: Terminal): P
     const again = `npx vivarium torture${file === undefined ? "" : ` --client ${quoted(file)}`} --only ${number}`;
     const explain = ({ seed, violation }: Failure, who: string): void => {
       const { invariant, what } = wordingOf(reworded(violation));
-      failures.push(`${number}${who}: ${invariant}: ${what}\n    ${again} --from ${seed} --seeds 1 --timeline`);
+      const reason = what.replace(/\s*\n\s*/g, " ");
+      failures.push(
+        `${number}${who}: ${invariant}: ${reason}\n    ${printable(again)} --from ${seed} --seeds 1 --timeline`,
+      );
     };
     if (naive !== undefined && naive.violation.property !== breaks) explain(naive, ", a naive client");
     if (typeof careful !== "string") explain(careful, "");

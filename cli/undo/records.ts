@@ -6,6 +6,7 @@ import { GZIP_MAGIC } from "../../core/storage/formats.ts";
 import { readLines } from "../shell/script.ts";
 import { CommandError } from "../shell/types.ts";
 import { LINE_LENGTH_MAX, MORE_MEMORY } from "./memory.ts";
+import { printable } from "../../core/base/printable.ts";
 
 /** An import keeps all nodes in memory. */
 const BYTES_MAX = 2 ** 30;
@@ -38,7 +39,7 @@ export async function readRecords(file: string, take: (text: string) => void): P
     if (code?.startsWith("Z_"))
       throw new CommandError(`${file} is a gzip file that is damaged or cut short: ${message}`);
     const isOfFile = error instanceof CommandError || (code !== undefined && "syscall" in (error as Error));
-    throw new CommandError(`${file}${isOfFile ? "" : `, line ${first}`}: ${message}`);
+    throw new CommandError(printable(`${file}${isOfFile ? "" : `, line ${first}`}: ${message}`));
   }
 }
 

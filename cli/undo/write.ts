@@ -4,6 +4,7 @@ import fs from "node:fs";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import type { ExportHead } from "./format.ts";
 import { endLine, headLine, nodeLine } from "./format.ts";
+import { escapeControls } from "../../core/base/printable.ts";
 
 const CHUNK_LENGTH = 64 * 1024;
 
@@ -17,8 +18,7 @@ export function whyUnusable(file: string): string | undefined {
 
 /** Resolves with the number of nodes. */
 export async function writeExport(file: string | undefined, head: ExportHead, nodes: Nodes): Promise<number> {
-  if (file === undefined)
-    return writeLines(head, nodes, (text) => (process.stdout.write(text) ? undefined : once(process.stdout, "drain")));
+  if (file === undefined) return writeLines(head, nodes, print);
   const temporary = `${file}.${process.pid}.tmp`;
   // Data and ACLs may hold secrets.
   const fd = fs.openSync(temporary, "wx", 0o600);
@@ -35,6 +35,11 @@ export async function writeExport(file: string | undefined, head: ExportHead, no
   } finally {
     fs.rmSync(temporary, { force: true });
   }
+}
+
+function print(text: string): Promise<unknown> | undefined {
+  const { stdout } = process;
+  return stdout.write(stdout.isTTY ? escapeControls(text) : text) ? undefined : once(stdout, "drain");
 }
 
 async function writeLines(

@@ -3,6 +3,27 @@ export function printable(text: string): string {
   return text.replace(/[\p{Cc}\u2028\u2029]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
+/** C0 and C1 controls but for tabs and line ends, Unicode's line separators, and what changes the direction of text. */
+const CONTROLS = /(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
+
+/** For text of several lines: control characters as `\u001b`. JSON stays valid, and keeps its value. */
+export function escapeControls(text: string): string {
+  return text.replace(CONTROLS, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/** For one line on a terminal: as {@link escapeControls}, with tabs and line ends escaped too. */
+export function escapeLine(text: string): string {
+  return escapeControls(printable(text));
+}
+
+/** An error for a terminal. Each line begins with `program`, so that no name in the message can pass for other output. */
+export function formatComplaint(message: string, program: string = "vivarium"): string {
+  return message
+    .split("\n")
+    .map((line) => `${program}: ${escapeControls(line)}`)
+    .join("\n");
+}
+
 export function isWindowsPath(path: string): boolean {
   return /^(?:[a-z]:[/\\]|\\\\)/i.test(path);
 }

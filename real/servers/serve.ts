@@ -11,6 +11,7 @@ import type { RunningServer } from "../../net/server.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import { HAS_TERMINAL, isEcho } from "./signals.ts";
 import { report, stopWithParent } from "./supervision.ts";
+import { escapeLine, formatComplaint } from "../../core/base/printable.ts";
 
 export interface ServeOptions {
   readonly logLevel: LogLevel;
@@ -44,7 +45,7 @@ export async function serve(configure: () => ServeConfig, options: ServeOptions)
     return code;
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
-    for (const line of withFullDiskAdvice(error.message).split("\n")) process.stderr.write(`vivarium: ${line}\n`);
+    process.stderr.write(`${formatComplaint(withFullDiskAdvice(error.message))}\n`);
     return error.exitCode;
   } finally {
     detach?.();
@@ -118,7 +119,7 @@ function printBanner(config: ServeConfig, server: RunningServer, logger: Logger)
   const address = `${host.includes(":") ? `[${host}]` : host}:${clientPort}`;
   const who = config.ensemble === undefined ? "A ZooKeeper" : `Server ${config.server.serverId} of an ensemble`;
   standardOutput().write(`
-  ${who} is listening on ${address}; its data is in ${dataDir}.
+  ${who} is listening on ${address}; its data is in ${escapeLine(dataDir)}.
   In another terminal:   npx vivarium shell -server ${address}
   To stop it:            Ctrl-C
 

@@ -3,6 +3,7 @@ import * as v from "valibot";
 import type { GenericSchema } from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import { plural } from "./text.ts";
+import { printable } from "../../core/base/printable.ts";
 
 export type Schema<T> = GenericSchema<unknown, T>;
 
@@ -80,7 +81,10 @@ export function read<T>(schema: Schema<T>, input: unknown, refuse: (problems: st
 /** The first few problems, one a line, and the number of the others. */
 export function formatProblems(problems: readonly string[]): string {
   const more = problems.length - PROBLEMS_MAX;
-  return [...problems.slice(0, PROBLEMS_MAX), ...(more > 0 ? [`and ${plural(more, "more problem")}`] : [])].join("\n");
+  return [
+    ...problems.slice(0, PROBLEMS_MAX).map(printable),
+    ...(more > 0 ? [`and ${plural(more, "more problem")}`] : []),
+  ].join("\n");
 }
 const PROBLEMS_MAX = 5;
 

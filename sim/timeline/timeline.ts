@@ -24,6 +24,7 @@ import type { Call } from "../workload/history.ts";
 import type { Act } from "../workload/steps.ts";
 import { isConformance } from "../scenario/probe-names.ts";
 import type { ProbeStart } from "../run/probe-runner.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 
 /** Options of {@link timelineOf}. */
 export interface TimelineOptions extends RunOptions {
@@ -193,7 +194,9 @@ function formatOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<
   const who = [plural(voters, "server"), ...(observers > 0 ? [plural(observers, "observer")] : [])].join(" and ");
   const bugs = mutants === undefined || mutants.size === 0 ? "" : `, planted bug ${[...mutants].join(", ")}`;
   const counts = `${who}, ${plural(Math.max(1, clientsOf(scenario).length), "client")}, ${plural(faults, "fault")}${bugs}`;
-  return [`${name}: ${counts}.`, ...(about === "" ? [] : [about]), ...formatPlantedBugs(mutants)];
+  // The description is one paragraph, which is wrapped anew.
+  const description = escapeLine(about.replace(/\r?\n/g, " "));
+  return [`${escapeLine(name)}: ${counts}.`, ...(about === "" ? [] : [description]), ...formatPlantedBugs(mutants)];
 }
 
 /**

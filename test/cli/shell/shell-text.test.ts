@@ -6,7 +6,7 @@ import { formatDate, formatPerms, hexDump, parseAcl } from "../../../cli/shell/f
 import { parseArguments, scanWords, UsageError } from "../../../cli/shell/parse.ts";
 import { hasUndecoded, readScript } from "../../../cli/shell/script.ts";
 import type { Entry } from "../../../cli/shell/script.ts";
-import { escapeControls } from "../../../cli/shell/terminal.ts";
+import { escapeControls } from "../../../core/base/printable.ts";
 
 test.each([
   ["", []],
