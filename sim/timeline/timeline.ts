@@ -254,7 +254,7 @@ function formatUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] 
 
 function formatMissed(missed: readonly ScheduledFault[]): string[] {
   if (missed.length === 0) return [];
-  return [`${plural(missed.length, "fault")} never triggered: ${firstFew(missed.map(formatFault))}.`];
+  return [`${plural(missed.length, "fault")} never triggered: ${firstFew(missed.map(formatFault).map(escapeLine))}.`];
 }
 
 function statesOf(scenario: Scenario, events: readonly RunEvent[], at: number): ServerStates {
