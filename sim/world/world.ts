@@ -22,6 +22,7 @@ import type { Traced } from "./kernel/trace.ts";
 import { invariant } from "../../core/invariant.ts";
 import { withTripwires } from "./kernel/tripwires.ts";
 import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 
 export interface WorldOptions {
   /** Any safe integer. There is no unseeded mode. */
@@ -167,7 +168,7 @@ export class World implements Subject {
   host(name: string): SimHost {
     const host = this.#hosts.get(name);
     if (host !== undefined) return host;
-    throw new RangeError(`there is no ${name}; there are ${[...this.#hosts.keys()].join(", ")}`);
+    throw new RangeError(escapeLine(`there is no ${name}; there are ${[...this.#hosts.keys()].join(", ")}`));
   }
   /** All hosts, in the order in which they were added. */
   hosts(): Iterable<SimHost> {
