@@ -4,7 +4,6 @@ import { assertWellFormed } from "./history.ts";
 import type { Model, Part } from "./model.ts";
 import { PartSearch } from "./part-search.ts";
 import type { Verdict } from "./verdict.ts";
-import { warnOfUnknownLimits } from "./unknown-limits.ts";
 
 /** Limits of {@link findOrder}. */
 export interface SearchLimits {
@@ -17,17 +16,12 @@ const STEPS = 10_000_000;
 const STEPS_FIRST = 10_000;
 const STEPS_GROWTH = 8;
 
-/**
- * Searches for a linearization of `history`. The search can take exponential time, so it stops at a limit.
- *
- * @throws {HistoryError} if the history is malformed.
- */
+/** api/functions.ts describes it. */
 export function findOrder<State, Input, Output>(
   history: History<Input, Output>,
   model: Model<State, Input, Output>,
   limits: SearchLimits = {},
 ): Verdict<Input, Output> {
-  warnOfUnknownLimits(limits);
   const { steps = STEPS } = limits;
   assertWellFormed(history);
   const parts: readonly Part<Input, Output>[] = model.partition?.(history.operations) ?? [

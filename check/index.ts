@@ -13,7 +13,7 @@
  *
  * A {@link History} is checked against a {@link Model} and gives a {@link Verdict}. See docs/simulator/histories.md.
  */
-export { findOrder } from "./find-order.ts";
+export { findOrder, verifyOrder } from "./api/functions.ts";
 export type { SearchLimits } from "./find-order.ts";
 export { FormatError } from "./formats/data-reader.ts";
 export { readHistory } from "./formats/read-history.ts";
@@ -41,7 +41,6 @@ export { zookeeper } from "./models/zookeeper.ts";
 export type { NodeWrite, ZooKeeperInput, ZooKeeperOutput } from "./models/zookeeper-operations.ts";
 export type { Value } from "./values.ts";
 export type { Linearizable, Undecided, Verdict, Violation } from "./verdict.ts";
-export { verifyOrder } from "./verify-order.ts";
 
 // Names of earlier releases.
 export {

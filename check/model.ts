@@ -1,8 +1,8 @@
 import type { Operation } from "./history.ts";
 
 /**
- * A sequential specification, made of pure functions. The next state depends on the state and the input alone; the
- * output is only checked. An output that means "refused" makes the operation a read.
+ * A sequential specification, made of pure, synchronous functions. The next state depends on the state and the input
+ * alone; the output is only checked. An output that means "refused" makes the operation a read.
  */
 export interface Model<State, Input, Output> {
   /** The state before the first operation. */

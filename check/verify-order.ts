@@ -12,21 +12,13 @@ import { assertWellFormed, HistoryError } from "./history.ts";
 import type { Model } from "./model.ts";
 import type { Verdict, Violation } from "./verdict.ts";
 import { describe, printable } from "./verdict.ts";
-import { warnOfUnknownLimits } from "./unknown-limits.ts";
 
-/**
- * Checks that the operations' claimed `order` agrees with real time and the model; a wrong order is a violation even if
- * another would be valid. An operation with neither a result nor an `order` may have taken effect at any time after its
- * call, or never. At equal `order`, reads follow the write, as with ZooKeeper's zxids.
- *
- * @throws {HistoryError} if the history is malformed, or an answered operation has no `order`.
- */
+/** api/functions.ts describes it. */
 export function verifyOrder<State, Input, Output>(
   history: History<Input, Output>,
   model: Model<State, Input, Output>,
   limits: SearchLimits = {},
 ): Verdict<Input, Output> {
-  warnOfUnknownLimits(limits);
   assertWellFormed(history);
   const { operations } = history;
   const order: Operation<Input, Output>[] = [];

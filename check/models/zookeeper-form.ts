@@ -68,6 +68,7 @@ function outputError(output: unknown): string | undefined {
 
 function fieldsError(record: Readonly<Record<string, unknown>>, known: readonly string[]): string | undefined {
   for (const [name, value] of Object.entries(record)) {
+    if (value === undefined) continue;
     if (!known.includes(name)) return `"${name}" is none of ${known.join(", ")}`;
     const [isValid, what] = RULES[name]!;
     if (!isValid(value)) return `${name} is ${what}, not ${textOf(value)}`;

@@ -3,7 +3,8 @@
  * linearization, with its own model and only call times, return times and results.
  */
 import type { History, NodeWrite, Operation, ZooKeeperInput, ZooKeeperOutput } from "../../../check/index.ts";
-import { findOrder, zookeeper } from "../../../check/index.ts";
+import { findOrder } from "../../../check/find-order.ts";
+import { zookeeper } from "../../../check/models/zookeeper.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { Code, codeName } from "../../../core/protocol/codes.ts";
 import { readStat } from "../../../core/protocol/data.ts";
