@@ -6,6 +6,7 @@
  * because each switch makes core harder to read: write a new bug as a patch in bench/search/bugs.json. The file is long
  * because it is that one list.
  */
+import { describeUnknown } from "./base/unknown-name.ts";
 
 export interface MutantRow {
   readonly name: string;
@@ -530,7 +531,22 @@ export type Bugs = Readonly<Record<CamelCase<MutantName>, boolean>>;
 
 const FLAGS = MUTANT_NAMES.map((name) => name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()));
 
+/** Throws if a bug that the caller asks for would not be planted, because the run would then pass. */
+export function requireMutants(mutants: Mutants | undefined): void {
+  if (!mutants) return;
+  if (typeof mutants.has !== "function") {
+    if (Object.values(mutants).some(Boolean))
+      throw new TypeError('The option "mutants" must be a Set of names, such as new Set(["commit-without-quorum"]).');
+    return;
+  }
+  for (const name of mutants) {
+    // `new Set([entry.mutant])` holds undefined if the entry has no mutant.
+    if (name && !MUTANT_NAMES.includes(name)) throw new RangeError(describeUnknown("mutant", name, MUTANT_NAMES));
+  }
+}
+
 export function bugsOf(mutants?: Mutants): Bugs {
+  requireMutants(mutants);
   return mutants?.size ? flagsOf(mutants) : NO_BUGS;
 }
 

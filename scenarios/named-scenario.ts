@@ -10,11 +10,13 @@ import { serversOf } from "../sim/scenario/scenario.ts";
 import { EventLog } from "../sim/timeline/event-log.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
 import { formatResults } from "./client-results.ts";
-import { warnOfUnknownOptions } from "../core/base/warnings.ts";
+import type { OptionNames } from "../core/base/warnings.ts";
+import { warnOfUnknownName, warnOfUnknownOptions } from "../core/base/warnings.ts";
 import { RUN_OPTIONS } from "../sim/run/report.ts";
 import { runChecked } from "../sim/scenario/checked.ts";
 import { departuresOf } from "../sim/run/account-notes.ts";
-import { forProgram } from "../sim/run/server-classes.ts";
+import { checkedOptions } from "../sim/api/run-options.ts";
+import { MARKS } from "../sim/run/marks.ts";
 
 /** An entry of the catalogue: a scenario and its expected results. */
 export interface NamedScenario {
@@ -41,7 +43,27 @@ export interface NamedScenarioReport extends Report {
 /** Runs the scenario, and also checks the protocol branches and client results that the entry expects. */
 export function runNamedScenario(entry: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
   warnOfUnknownOptions("runNamedScenario", options, RUN_OPTIONS);
-  return runChecked(entry.scenario, (scenario) => runEntry({ ...entry, scenario }, forProgram(options)));
+  validateEntry(entry);
+  const runOptions = checkedOptions(options);
+  return runChecked(entry.scenario, (scenario) => runEntry({ ...entry, scenario }, runOptions));
+}
+
+const ENTRY_FIELDS: OptionNames<NamedScenario> = {
+  scenario: true,
+  shows: true,
+  never: true,
+  told: true,
+  historic: true,
+  mutant: true,
+};
+const ALL_MARKS: readonly Mark[] = [...MARKS, "log cut by its operator"];
+
+/** A misspelled expectation would always be met. */
+function validateEntry(entry: NamedScenario): void {
+  if (entry?.scenario === undefined)
+    throw new TypeError("expected an entry of the catalogue; findScenario returns undefined for an unknown name");
+  warnOfUnknownOptions("A named scenario", entry, ENTRY_FIELDS);
+  for (const mark of entry.never ?? []) warnOfUnknownName("runNamedScenario", "mark", mark, ALL_MARKS);
 }
 
 function runEntry(entry: NamedScenario, options: RunOptions): NamedScenarioReport {

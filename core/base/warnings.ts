@@ -1,5 +1,6 @@
 /** Process warnings about a caller's mistakes that must not throw, because earlier releases accepted them. */
 import { nearest } from "./nearest.ts";
+import { describeUnknown } from "./unknown-name.ts";
 
 /** Absent in a browser. Every entry point warns, and `vivarium/sim` has no host that could pass this in. */
 declare const process: { emitWarning?(message: string, options: object): void } | undefined;
@@ -44,6 +45,8 @@ export function warnOfUnknownOptions<T extends object>(
     return warnOfMisplaced(subject, "a signal", ", such as { signal }");
   if (isEventFor(subject, options)) return;
   if (typeof options !== "object") return warnOfMisplaced(subject, `a ${typeof options}`);
+  const tag = (options as { readonly [Symbol.toStringTag]?: string })[Symbol.toStringTag];
+  if (tag === "Set" || tag === "Map" || tag === "Promise") return warnOfMisplaced(subject, `a ${tag}`);
   if (Array.isArray(options) && options.length > 0)
     return warnOfMisplaced(
       subject,
@@ -56,6 +59,18 @@ export function warnOfUnknownOptions<T extends object>(
     if (warned.has(key) || warned.size >= WARNINGS_MAX) continue;
     warnOnce(`${subject} ignores the unknown option "${name}". ${adviceOn(name, options, Object.keys(known))}`, key);
   }
+}
+
+/** For a `subject` that checks the names of its options itself: warns only of a primitive, a function or an array. */
+export function warnOfMisplacedOptions(subject: string, options: unknown): void {
+  if (typeof options !== "object" || Array.isArray(options)) warnOfUnknownOptions(subject, options as object, {});
+}
+
+/** Warns once of a name that `subject` does not know. */
+export function warnOfUnknownName(subject: string, kind: string, name: string, known: readonly string[]): void {
+  if (known.includes(name)) return;
+  const key = `${subject} ${kind} ${name}`;
+  if (!warned.has(key)) warnOnce(`${subject}: ${describeUnknown(kind, name, known)}`, key);
 }
 
 function warnOfMisplaced(subject: string, what: string, example = ""): void {

@@ -1,5 +1,5 @@
 /** The exported forms of the functions that take options. They warn of unknown ones, which the simulator's own calls pass. */
-import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import { warnOfUnknownName, warnOfUnknownOptions } from "../../core/base/warnings.ts";
 import * as drawing from "../explore/draw-scenario.ts";
 import * as running from "../replay/run-scenario.ts";
 import * as timelines from "../replay/timeline-of.ts";
@@ -12,7 +12,9 @@ import type { Timeline, TimelineOptions } from "../timeline/timeline.ts";
 import { CLIENT_FIELDS, SCENARIO_FIELDS } from "../scenario/file.ts";
 import type { ShrinkOptions } from "../shrink/search.ts";
 import { runChecked } from "../scenario/checked.ts";
-import { forProgram } from "../run/server-classes.ts";
+import { requireMutants } from "../../core/mutants.ts";
+import { FAULT_KINDS } from "../faults/table.ts";
+import { checkedOptions } from "./run-options.ts";
 
 /** Fills in the defaults of a partial scenario. It warns of unknown fields; a run validates the rest. */
 export function scenario(
@@ -31,6 +33,8 @@ export function scenario(
 /** Generates a random scenario. The same seed and options give the same one. */
 export function drawScenario(seed: number, options: drawing.DrawOptions = {}): Scenario {
   warnOfUnknownOptions("drawScenario", options, { servers: true, only: true, config: true, ensemble: true });
+  const kinds = FAULT_KINDS.map(({ kind }) => kind);
+  for (const kind of [options.only ?? []].flat()) warnOfUnknownName("drawScenario", "fault", kind, kinds);
   return drawing.drawScenario(seed, options);
 }
 
@@ -40,7 +44,8 @@ export function drawScenario(seed: number, options: drawing.DrawOptions = {}): S
  */
 export function runScenario(given: Scenario, options: RunOptions = {}): Report {
   warnOfUnknownOptions("runScenario", options, RUN_OPTIONS);
-  return runChecked(given, (checked) => running.runScenario(checked, forProgram(options)));
+  const runOptions = checkedOptions(options);
+  return runChecked(given, (checked) => running.runScenario(checked, runOptions));
 }
 
 /**
@@ -55,7 +60,8 @@ export function timelineOf(given: Scenario, options: TimelineOptions = {}): Time
     toldMax: true,
     weightOf: true,
   });
-  return runChecked(given, (checked) => timelines.timelineOf(checked, forProgram(options)));
+  const runOptions = checkedOptions(options);
+  return runChecked(given, (checked) => timelines.timelineOf(checked, runOptions));
 }
 
 /**
@@ -64,5 +70,6 @@ export function timelineOf(given: Scenario, options: TimelineOptions = {}): Time
  */
 export function shrink(given: Scenario, options: ShrinkOptions = {}): shrinking.Shrunk | undefined {
   warnOfUnknownOptions("shrink", options, { mutants: true, runs: true, goOn: true, onRun: true, onFound: true });
+  requireMutants(options.mutants);
   return runChecked(given, (checked) => shrinking.shrink(checked, options));
 }

@@ -18,6 +18,7 @@ import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
 import type { Strike } from "./fault-log.ts";
 import { FaultLog } from "./fault-log.ts";
 import type { Exit } from "../world/host/types.ts";
+import { warnOfUnknownTrigger } from "./when.ts";
 
 /** Options of a {@link Simulator}. */
 export interface SimulatorOptions extends WorldOptions {
@@ -107,6 +108,7 @@ export class Simulator extends World implements FaultWorld {
     const { when, fault } = scheduled;
     if ("at" in when) return this.at(when.at, () => this.strike(fault));
     if ("process" in when) throw new RangeError('the triggers "logs" and "passes" need a process of the testing kit');
+    warnOfUnknownTrigger(when);
     this.#waiting.add(fault);
     this.#triggers.arm({ when, fault });
   }

@@ -7,6 +7,7 @@ import type { Traced } from "../world/kernel/trace.ts";
 import { TRACED } from "../world/kernel/trace.ts";
 import type { Schema } from "../base/schema.ts";
 import { chosenFrom, count, exactly, instant, oneOf, text, whole } from "../base/schema.ts";
+import { warnOfUnknownName } from "../../core/base/warnings.ts";
 
 // prettier-ignore
 export const FACT_NAMES = [
@@ -179,4 +180,13 @@ function ordinal(n: number): string {
   const tens = n % 100;
   const ending = tens > 10 && tens < 14 ? "th" : (["th", "st", "nd", "rd"][n % 10] ?? "th");
   return `${n}${ending}`;
+}
+
+/** A trigger with a misspelled name never fires. This is cheaper than `whenSchema`, and allows fields that no file has. */
+export function warnOfUnknownTrigger(when: ProtocolPoint): void {
+  const subject = "A fault's trigger";
+  if ("fact" in when) warnOfUnknownName(subject, "protocol event", when.fact, FACT_NAMES);
+  else if ("disk" in when) warnOfUnknownName(subject, "disk operation", when.disk, DISK_VERBS);
+  else if ("write" in when) warnOfUnknownName(subject, "stage of a write", when.write, WRITE_STAGES);
+  else if ("event" in when && when.event !== undefined) warnOfUnknownName(subject, "event", when.event, EVENTS);
 }

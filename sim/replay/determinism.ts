@@ -1,4 +1,5 @@
-import type { Trace } from "../world/kernel/trace.ts";
+import type { Recording, Trace } from "../world/kernel/trace.ts";
+import { isThenable } from "../base/thenable.ts";
 
 /** How many lines before the divergence a report shows. */
 const CONTEXT_LINES = 10;
@@ -20,12 +21,10 @@ class Diverged extends Error {}
 
 /**
  * Checks determinism: calls `run` twice and returns the first event that differs, if any. `run` must build a simulator,
- * pass its trace to `attach`, and then run it.
+ * pass its trace to `attach`, and then run it. Throws a TypeError if it is async, or does not call `attach`.
  */
 export function findDivergence(run: (attach: (trace: Trace) => void) => void): Divergence | undefined {
-  let lines: readonly string[] = [];
-  let hashes: readonly number[] = [];
-  run((trace) => ({ lines, hashes } = trace.record()));
+  const { lines, hashes } = record(run);
   let [events, second] = [0, ""];
   try {
     run((trace) => {
@@ -42,6 +41,18 @@ export function findDivergence(run: (attach: (trace: Trace) => void) => void): D
   }
   const before = lines.slice(Math.max(0, events - CONTEXT_LINES), events);
   return { event: events, first: lines[events] ?? "", second, before };
+}
+
+function record(run: (attach: (trace: Trace) => void) => unknown): Recording {
+  let recording: Recording | undefined;
+  const result = run((trace) => (recording = trace.record()));
+  if (isThenable(result))
+    throw new TypeError("findDivergence: the function must be synchronous, and this one is async");
+  if (recording === undefined)
+    throw new TypeError(
+      "findDivergence: the function did not call attach(simulator.trace), so no event can be compared",
+    );
+  return recording;
 }
 
 /** Formats a divergence as text, with the lines before it. */

@@ -23,6 +23,7 @@ import { invariant } from "../../core/invariant.ts";
 import { withTripwires } from "./kernel/tripwires.ts";
 import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
 import { escapeLine } from "../../core/base/printable.ts";
+import { isThenable } from "../base/thenable.ts";
 
 export interface WorldOptions {
   /** Any safe integer. There is no unseeded mode. */
@@ -197,7 +198,7 @@ export class World implements Subject {
     const agenda = this.#agenda;
     return withTripwires(() => {
       for (;;) {
-        if (when !== undefined && when()) return "when";
+        if (when !== undefined && isReached(when)) return "when";
         if (left-- <= 0) return "events";
         if (agenda.next > until) {
           if (agenda.next === Infinity && until === Infinity) return "quiet";
@@ -231,4 +232,11 @@ export class World implements Subject {
 /** `host:port` as an address. */
 export function address(text: string): Address {
   return text as Address;
+}
+
+/** Refuses a promise, which would end a run before its first event. */
+function isReached(when: () => boolean): boolean {
+  const result = when();
+  if (result && isThenable(result)) throw new TypeError('the limit "when" must be synchronous, and this one is async');
+  return result;
 }

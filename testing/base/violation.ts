@@ -2,6 +2,7 @@
 import { inspect } from "node:util";
 import type { Millis } from "../../core/actor.ts";
 import { chainOf, isBug } from "./errors.ts";
+import { isThenable } from "../../sim/base/thenable.ts";
 
 /** A violated property. */
 export interface Violation {
@@ -68,9 +69,7 @@ export function adviceFor(violation: Violation, supervised: ReadonlySet<string>)
 export class TreeUnavailable extends Error {}
 
 /** Also the promises of libraries, and requests that start when they are awaited. */
-export function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return typeof (value as Partial<PromiseLike<unknown>> | undefined)?.then === "function";
-}
+export { isThenable };
 
 /** Evaluates a condition. Refuses a promise, which would count as true. */
 export function valueOf(condition: () => unknown): unknown {

@@ -1,0 +1,59 @@
+/** A mistake in a call gives an error or a warning, instead of a pass that has checked something else. */
+import { expect, test } from "vitest";
+import { DEFAULT_SERVER_CONFIG, StandaloneServer } from "../../../core/index.ts";
+import { findScenario, runNamedScenario } from "../../../scenarios/catalogue.ts";
+import {
+  drawScenario,
+  findDivergence,
+  runScenario,
+  scenario,
+  shrink,
+  Simulator,
+  timelineOf,
+} from "../../../sim/index.ts";
+import { warningsOf } from "../../support/warnings.ts";
+
+const IDLE = scenario({ phases: [] });
+const ENTRY = { scenario: IDLE, shows: [] };
+const MUTANT = "commit-without-quorum";
+const simulator = () => new Simulator({ seed: 1 });
+const arm = (when) => simulator().arm({ when: { nth: 1, ...when }, fault: { kind: "stop", host: "a" } });
+
+test.each([
+  ["runScenario", (options) => runScenario(IDLE, options)],
+  ["timelineOf", (options) => timelineOf(IDLE, options)],
+  ["shrink", (options) => shrink(IDLE, options)],
+  ["runNamedScenario", (options) => runNamedScenario(ENTRY, options)],
+  ["StandaloneServer", (options) => new StandaloneServer(DEFAULT_SERVER_CONFIG, 1, options)],
+])("%s refuses mutants that it would not plant", (_, run) => {
+  expect(() => run({ mutants: [MUTANT] })).toThrow("must be a Set");
+  expect(() => run({ mutants: MUTANT })).toThrow("must be a Set");
+  expect(() => run({ mutants: new Set(["commit-without-qorum"]) })).toThrow(`Did you mean "${MUTANT}"?`);
+});
+
+test("every way to ask for no mutant is accepted", () => {
+  for (const mutants of [undefined, false, "", [], new Set([undefined])])
+    expect(runScenario(IDLE, { mutants }).violation).toBeUndefined();
+});
+
+test.each([
+  ["did not call attach", () => findDivergence(() => simulator().run())],
+  ["must be synchronous", () => findDivergence(async (attach) => attach(simulator().trace))],
+  ['"when" must be synchronous', () => simulator().run({ when: async () => false })],
+  ["expected an entry of the catalogue", () => runNamedScenario(findScenario("two-leadres"))],
+])("an error says: %s", (text, slip) => expect(slip).toThrow(text));
+
+test.each([
+  ["runScenario ignores a Set", () => runScenario(IDLE, new Set([MUTANT]))],
+  ["scenario ignores a Promise", () => scenario(Promise.resolve(IDLE))],
+  ['does not wait for an async "attach"', () => runScenario(IDLE, { attach: async () => {} })],
+  ['Did you mean "partition"?', () => drawScenario(1, { only: ["crash", "partion"] })],
+  ['Did you mean "DIFF"?', () => runNamedScenario({ ...ENTRY, never: ["DIF"] })],
+  ['Did you mean "told"?', () => runNamedScenario({ ...ENTRY, tolds: ["client1 create /a: OK"] })],
+  ['Did you mean "committed"?', () => arm({ host: "a", fact: "comitted" })],
+  ['Did you mean "sync"?', () => arm({ host: "a", disk: "synk" })],
+  ['Did you mean "started"?', () => arm({ host: "a", event: "statred" })],
+  ['Did you mean "answered"?', () => arm({ client: "a", write: "anwsered" })],
+])("a warning says: %s", async (text, slip) => {
+  expect(await warningsOf(slip)).toEqual([expect.stringContaining(text)]);
+});
