@@ -1,6 +1,9 @@
 import type { RunPlan } from "../testing/state/plan.ts";
 import type { World } from "../testing/index.ts";
 import type { Adapter } from "./adapter.ts";
+import type { OptionNames } from "../core/base/warnings.ts";
+import { warnOfUnknownName } from "../core/base/warnings.ts";
+import type { Recipes } from "./recipes.ts";
 
 /** The body of a simulation: it starts processes, injects faults and declares properties. */
 export type ModeTest = (world: World) => unknown;
@@ -35,6 +38,17 @@ interface ModeDefinition<Part> extends Omit<Mode, "naive" | "careful" | "plan"> 
   readonly careful: (client: Adapter) => Part | undefined;
 }
 
+const RECIPES: OptionNames<Recipes> = {
+  lock: true,
+  semaphore: true,
+  latch: true,
+  barrier: true,
+  counter: true,
+  queue: true,
+  registration: true,
+  cache: true,
+};
+
 /** Defines a mode. No faults are generated unless `plan` asks for them. */
 export function mode<Part>({ test, naive, careful, plan, ...about }: ModeDefinition<Part>): Mode {
   return {
@@ -45,6 +59,9 @@ export function mode<Part>({ test, naive, careful, plan, ...about }: ModeDefinit
       return (world) => test(world, part);
     },
     careful(client) {
+      // A misspelled recipe counts as missing, and its modes are skipped.
+      for (const name of Object.keys(client.recipes ?? {}))
+        warnOfUnknownName("The adapter", "recipe", name, Object.keys(RECIPES));
       const part = careful(client);
       return part === undefined ? undefined : (world) => test(world, part);
     },
