@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { copyOfRepository, must, npmStart, projectWith, reachable, reuseBuild, ROOT, run } from "./checkout.ts";
 import type { Done } from "./checkout.ts";
 import { fullTest, sized } from "../support/size.ts";
-import { JEST_RUN, PAGE, printedFile } from "../docs/jest-example.ts";
+import { JEST_RUN, PAGE, printedFile, TYPED_TEST } from "../docs/jest-example.ts";
 
 interface Packed {
   readonly filename: string;
@@ -321,12 +321,8 @@ fullTest("the manual's Jest test works in a new project, also as TypeScript", { 
   const [replay] = /VIVARIUM_REPLAY=.*/.exec(jest(JEST_RUN.command).stderr)!;
   expect(jest(replay).stderr).toContain("mutual exclusion is violated");
 
-  const typed = source
-    .replace(/const (.*) = require\((.*)\)/g, "import $1 from $2")
-    .replace("{ exclusive,", "{ type Environment, exclusive,")
-    .replace("{ connect, sleep }", "$&: Environment");
   rmSync(path.join(place, "lock.test.js"));
-  write("lock.test.ts", typed);
+  write("lock.test.ts", TYPED_TEST);
   write("jest.config.json", printedFile("jest.config.json"));
   expect(must(jest("npx jest")).stderr).toContain(JEST_RUN.output);
 });

@@ -1,0 +1,18 @@
+/** The settings that the manual gives for a project with another Jest preset. */
+import { expect, test } from "vitest";
+import { JEST_SETTINGS } from "./jest-example.ts";
+
+const matches = (patterns, file) => patterns.some((pattern) => new RegExp(pattern).test(file));
+
+test.each([
+  ["npm", "/app/node_modules"],
+  ["pnpm", "/app/node_modules/.pnpm/package@1.0.0/node_modules"],
+])("under %s, Jest compiles Vivarium, its ES dependency and the project, but no other package", (_, folder) => {
+  const { transform, transformIgnorePatterns } = JEST_SETTINGS;
+  for (const file of [`${folder}/vivarium/dist/testing/index.js`, `${folder}/@noble/hashes/sha2.js`]) {
+    expect(matches(Object.keys(transform), file)).toBe(true);
+    expect(matches(transformIgnorePatterns, file)).toBe(false);
+  }
+  expect(matches(transformIgnorePatterns, "/app/lock.test.ts")).toBe(false);
+  expect(matches(transformIgnorePatterns, `${folder}/express/index.js`)).toBe(true);
+});
