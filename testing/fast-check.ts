@@ -46,6 +46,8 @@ const FAULTS_OPTIONS = { clients: true, servers: true, only: true, within: true,
 /** A fault schedule for the `faults` option. Shrinks to fewer and simpler faults. */
 export function faults(options: FaultsOptions): fc.Arbitrary<ScheduledFault[]> {
   warnOfUnknownOptions("faults", options, FAULTS_OPTIONS);
+  if (typeof options.clients === "string")
+    throw new TypeError(`faults: clients must be a list of names, such as ["ann"]`);
   const mark = (schedule: ScheduledFault[]): ScheduledFault[] => {
     for (const part of [schedule, ...schedule.map(({ fault }) => fault)]) GENERATED.add(part);
     return schedule;
@@ -68,6 +70,7 @@ export function scenarios(options: ScenariosOptions = {}): fc.Arbitrary<Scenario
   const known = { ops: true, servers: true, only: true, within: true, clients: true, maxLength: true } as const;
   warnOfUnknownOptions("scenarios", options, known);
   const { clients = 3, servers = 3, within = 3000 } = options;
+  if (!(clients >= 0)) throw new TypeError("scenarios: clients must be a number of clients, such as 3");
   const names = Array.from({ length: clients }, (_, i) => `client${i + 1}`);
   const client = fc.record({ steps: steps(knownOptions(options, STEPS_OPTIONS)) });
   return fc
@@ -82,6 +85,9 @@ export function scenarios(options: ScenariosOptions = {}): fc.Arbitrary<Scenario
     .map((drawn) => scenario({ ...drawn, voters: servers, calmAt: within }));
 }
 
+/** A draw may give no fault. If this many give none, the allowed kinds have none for these hosts. */
+const DRAWS_MAX = 10_000;
+
 class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
   readonly #options: FaultsOptions;
 
@@ -93,11 +99,14 @@ class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
     const { clients, servers = 3, within = 3000 } = this.#options;
     const only = this.#options.only?.flatMap((name) => KINDS_BY_NAME.get(name) ?? name);
     const names = Array.from({ length: servers }, (_, i) => `server${i + 1}`);
-    for (;;) {
+    for (let draws = 0; draws < DRAWS_MAX; draws++) {
       const prng = new Prng(random.nextInt(-(2 ** 31), 2 ** 31 - 1));
       const drawn = drawClientFaults(prng, { servers: names, clients, from: 0, to: within, only });
       if (drawn.length > 0) return new fc.Value(pick(prng, drawn), undefined);
     }
+    throw new RangeError(
+      `no fault can be generated from only: ${JSON.stringify(only)}; add a kind, or omit the option`,
+    );
   }
   override canShrinkWithoutContext(value: unknown): value is ScheduledFault {
     return typeof value === "object" && value !== null && "fault" in value;

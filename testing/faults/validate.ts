@@ -5,6 +5,7 @@ import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { count, exactly, text } from "../../sim/base/schema.ts";
 import type { Schema } from "../../sim/base/schema.ts";
 import type { PlannedFault } from "./faults.ts";
+import { warnOnce } from "../../core/base/warnings.ts";
 
 const FAULT_AT_CALL: Schema<ScheduledFault> = exactly({
   when: exactly({ process: text, nth: count, passes: text }),
@@ -23,7 +24,7 @@ export const plannedFaultSchema: Schema<PlannedFault> = v.lazy((input): Schema<P
   );
 });
 
-/** Throws a TypeError for an unknown kind or a missing duration. */
+/** Throws a TypeError for an unknown kind, a missing duration, or a partition of names instead of groups. */
 export function validateFault(fault: Fault): void {
   const example = FAULT_KINDS.find(({ kind }) => kind === fault?.kind)?.example;
   if (example === undefined)
@@ -33,4 +34,13 @@ export function validateFault(fault: Fault): void {
   const missing = ["lasts", "down"].find((key) => key in example && !(Reflect.get(fault, key) >= 0));
   if (missing !== undefined)
     throw new TypeError(`a ${fault.kind} fault needs ${missing} in milliseconds, as in ${JSON.stringify(example)}`);
+  if (fault.kind === "partition") validateGroups(fault.groups);
+}
+
+function validateGroups(groups: readonly (readonly string[])[]): void {
+  const form = 'a list of hosts for each side, as in [["server1"], ["server2", "server3"]]';
+  // A string is read as the list of its characters, which works only for a name of one character.
+  const isName = (group: unknown): boolean => typeof group === "string" && group.length > 1;
+  if (!Array.isArray(groups) || groups.some(isName)) throw new TypeError(`a partition needs ${form}`);
+  if (groups.length < 2) warnOnce(`A partition with fewer than two groups separates no hosts. Pass ${form}.`);
 }

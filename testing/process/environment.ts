@@ -12,6 +12,7 @@ import { randomOf } from "../runtime/globals.ts";
 import { modulesOf, resolveEntry } from "../runtime/modules/registry.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { running } from "../runtime/process-actor.ts";
+import { optionsAmong } from "./connect-arguments.ts";
 
 DEFAULT_TIMEOUT.subscribe((timeout) => {
   const process = running();
@@ -117,7 +118,8 @@ export function environmentOf(
       log(text);
       process.passes({ type: "step", text: `log ${text}` });
     },
-    async connect({ hosts = servers, ...options } = {}) {
+    async connect(...args) {
+      const { hosts = servers, ...options }: ConnectOptions = optionsAmong(args, servers);
       // Only sockets reach another process, such as a proxy.
       const zk = parseConnectString(hosts).servers.some((address) => isOfProcess(address, process))
         ? open(hosts, { ...options, sessionTimeout: options.sessionTimeout ?? longestSession })

@@ -6,6 +6,7 @@ import { running } from "../runtime/process-actor.ts";
 import { outOfSimulation } from "../platform/context.ts";
 import { warning } from "../warnings/warning.ts";
 import type { Warning } from "../warnings/warning.ts";
+import { warnOfMisplacedOptions } from "../../core/base/warnings.ts";
 
 /**
  * A process's main function, called at each start. Its result resolves {@link SimulatedProcess.done}.
@@ -67,6 +68,7 @@ export function validateProcess(name: string, main: unknown, options: ProcessOpt
   }
   if (!((options.restartAfter ?? 0) >= 0))
     throw new TypeError("world.process: restartAfter must be 0 or more milliseconds");
+  warnOfMisplacedOptions("world.process", options);
   const unknown = Object.keys(options).filter((key) => !PROCESS_OPTIONS.includes(key));
   return unknown.map((option) => warning("unknown-option", { option, known: PROCESS_OPTIONS.join(", ") }));
 }

@@ -10,7 +10,7 @@ import { VERDICT } from "../findings/excuses.ts";
 import { Truth } from "../findings/truth.ts";
 import { ONE_AT_A_TIME } from "../base/violation.ts";
 import type { World } from "../world/world.ts";
-import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
 
 /** Options of {@link exclusive}. */
 export interface ExclusiveOptions {
@@ -53,6 +53,8 @@ const isAlone = (kinds: readonly string[]): boolean => kinds.length < 2;
  */
 export function exclusive(world: World, name: string, options: ExclusiveOptions = {}): Exclusive {
   warnOfUnknownOptions("exclusive", options, { grace: true, fits: true });
+  if (typeof name === "object")
+    warnOnce("exclusive takes a name before its options, and ignores options in its place.");
   const { grace = GRACE, fits = isAlone } = options;
   if (!(grace >= 0)) throw new TypeError(`${name}: grace must be 0 or more milliseconds`);
   const inside = new Set<Holder>();
@@ -63,6 +65,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
   let entries = 0;
   let first: string | undefined;
   const enter = (kind = ""): (() => void) => {
+    if (typeof kind === "function") throw new TypeError(`${name}: enter() does not call a function; pass it to run()`);
     const process = running();
     if (process === undefined) throw new Error(`${name}: enter() must be called from a simulated process`);
     const holder: Holder = { process, kind, since: world.now };
