@@ -38,6 +38,7 @@ test("every way to ask for no mutant is accepted", () => {
 
 test.each([
   ["did not call attach", () => findDivergence(() => simulator().run())],
+  // oxlint-disable-next-line typescript/no-misused-promises -- This is the mistake under test.
   ["must be synchronous", () => findDivergence(async (attach) => attach(simulator().trace))],
   ['"when" must be synchronous', () => simulator().run({ when: async () => false })],
   ["expected an entry of the catalogue", () => runNamedScenario(findScenario("two-leadres"))],
@@ -46,6 +47,7 @@ test.each([
 test.each([
   ["runScenario ignores a Set", () => runScenario(IDLE, new Set([MUTANT]))],
   ["scenario ignores a Promise", () => scenario(Promise.resolve(IDLE))],
+  // oxlint-disable-next-line typescript/no-misused-promises -- This is the mistake under test.
   ['does not wait for an async "attach"', () => runScenario(IDLE, { attach: async () => {} })],
   ['Did you mean "partition"?', () => drawScenario(1, { only: ["crash", "partion"] })],
   ['Did you mean "DIFF"?', () => runNamedScenario({ ...ENTRY, never: ["DIF"] })],
