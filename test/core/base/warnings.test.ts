@@ -147,7 +147,8 @@ test("unknown options: the simulator and the checker warn, but not of their own 
   const warnings = await warningsOf(() => {
     drawScenario(1, untyped({ server: 3 }));
     runScenario(scenario(untyped({ calmAt: 1, fault: [] })), untyped({ mutant: "x" }));
-    findOrder({ operations: [] }, register, untyped({ step: 1 }));
+    const read = { process: "ann", called: 1, returned: 2, input: { f: "read" }, output: null };
+    findOrder({ operations: [read] }, register, untyped({ step: 1 }));
   });
   expect(warnings.map((text) => text.replace(" ignores the unknown option", ""))).toEqual([
     'drawScenario "server". Did you mean "servers"?',
