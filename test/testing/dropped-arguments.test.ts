@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import { faults, scenarios } from "../../testing/fast-check.ts";
-import { exclusive, simulate } from "../../testing/index.ts";
+import { exclusive, linearizable, simulate } from "../../testing/index.ts";
 import { validateOptions } from "../../testing/simulate/options.ts";
 import { warningsOf } from "../support/warnings.ts";
 
@@ -56,4 +56,21 @@ test("the arbitraries refuse clients of the wrong type", () => {
 
 test("faults ends with an error if its kinds give no fault", () => {
   expect(() => fc.sample(faults({ clients: ["ann"], only: [] }), { seed: 1 })).toThrow("no fault can be generated");
+});
+
+test("world.connect applies the options that follow the hosts", () =>
+  once(async (world) => {
+    const zk = await world.connect(world.connectString, { sessionTimeout: 1000 });
+    expect(zk.sessionTimeout).toBe(1000);
+  }));
+
+test("linearizable fails with an async model", async () => {
+  const model = { init: () => 0, step: async () => undefined };
+  const body = (world) => linearizable(world, "the counter", model)(1, async () => 3);
+  await expect(once(body)).rejects.toThrow("the model's step returned a promise");
+});
+
+test("simulate warns of a third argument", async () => {
+  const slip = () => simulate({ runs: 1, faults: [] }, (world) => world.connect(), { strict: true });
+  expect(await warningsOf(slip)).toEqual([expect.stringContaining("simulate ignores a third argument")]);
 });

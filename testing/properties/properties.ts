@@ -1,7 +1,7 @@
 /** The properties that a simulated test can assert about the code under test. The first violation ends the run. */
 import { inspect, types } from "node:util";
 import type { Millis } from "../../core/actor.ts";
-import { findOrder } from "../../check/find-order.ts";
+import { findOrder } from "../../check/api/functions.ts";
 import type { Operation } from "../../check/history.ts";
 import type { Model } from "../../check/model.ts";
 import type { Micros } from "../../sim/base/time.ts";
@@ -197,6 +197,8 @@ export function linearizable<State, Input, Output>(
 ): (input: Input, call: () => Promise<Output>) => Promise<Output> {
   const operations: Operation<Input, Output>[] = [];
   const missing = (): string | undefined => {
+    // Faults may fail every call of one run. The warning never-exercised covers all runs together.
+    if (operations.every(({ returned }) => returned === Infinity)) return undefined;
     const verdict = findOrder({ operations, pipelined: true }, model);
     if (verdict.kind === "undecided") return "undecided: too many concurrent operations; use fewer processes or calls";
     return verdict.kind === "violation" ? verdict.explanation : undefined;

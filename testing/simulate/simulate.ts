@@ -5,6 +5,7 @@
  */
 import { KINDS_BY_NAME } from "../faults/point-faults.ts";
 import { Prng } from "../../core/base/prng.ts";
+import { warnOnce } from "../../core/base/warnings.ts";
 import { readBackup } from "../backend/backup.ts";
 import type { Summary } from "./coverage.ts";
 import { Coverage } from "./coverage.ts";
@@ -78,6 +79,8 @@ export async function simulate<Values = undefined>(
   options: SimulateOptions<Values>,
   body: (world: World, values: Values) => unknown,
 ): Promise<Summary & void> {
+  if (arguments[2] !== undefined)
+    warnOnce("simulate ignores a third argument. Its options come first, and a timeout belongs to the test runner.");
   const isExample =
     GENERATED.has(options?.faults as object) ||
     callers(30).some((site) => /node_modules.*fast-check[/\\]lib/.test(site));

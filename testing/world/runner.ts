@@ -172,8 +172,8 @@ export class Runner implements ProcessControl {
     return outOfSimulation(() => this.#directories.of(name));
   }
 
-  connect(options?: ConnectOptions): Promise<ZooKeeper> {
-    return this.#environment!.connect(options);
+  connect(...args: [options?: ConnectOptions]): Promise<ZooKeeper> {
+    return this.#environment!.connect(...args);
   }
 
   strike(fault: Fault): void {

@@ -105,8 +105,8 @@ export class World {
    * Faults of the servers still affect this client, so its calls can fail and its session can expire. Close it after
    * preparing data. To check results, read `tree`, or connect again inside `eventually`.
    */
-  connect(options?: ConnectOptions): Promise<ZooKeeper> {
-    return this.runner.connect(options);
+  connect(...args: [options?: ConnectOptions]): Promise<ZooKeeper> {
+    return this.runner.connect(...args);
   }
   /** Waits for `delay` virtual milliseconds, on the calling process's timer. */
   sleep(delay: Millis): Promise<void> {
