@@ -18,6 +18,7 @@ import { exactly, millis, natural, plain, read, text, whole } from "../../sim/ba
 import { execute } from "../../sim/run/execute.ts";
 import { noProbes } from "../../sim/run/probe-runner.ts";
 import { plannedFaultSchema } from "../faults/validate.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 
 export interface SavedRun {
   /**
@@ -168,12 +169,12 @@ export function isOfOtherBuild({ failure }: SavedRun): boolean {
 /** Says whether the saved failure reproduced, and whether and why the run differs. */
 export function compareWithSaved(saved: SavedRun, { violation, hash }: Outcome): string {
   const { property, failure } = saved;
-  const outcome = `The recorded failure ${violation?.property === property ? "reproduced" : "did NOT reproduce"}: ${property}.`;
+  const outcome = `The recorded failure ${violation?.property === property ? "reproduced" : "did NOT reproduce"}: ${escapeLine(property)}.`;
   if (failure === undefined || isOfWarning(saved)) return outcome;
   if (failure.hash === hash.toString(16)) return `${outcome} The run is identical to the recorded one.`;
   const why =
     failure.build === build()
       ? "the test, the code under test or the file has changed"
-      : `this is Vivarium ${build()}, recorded with ${failure.build}`;
+      : `this is Vivarium ${build()}, recorded with ${escapeLine(failure.build)}`;
   return `${outcome} The run differs from the recorded one: ${why}.`;
 }

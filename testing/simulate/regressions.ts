@@ -20,6 +20,7 @@ import { headlineOf } from "../base/violation.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
 import { warning } from "../warnings/warning.ts";
 import type { Warning } from "../warnings/warning.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 
 export interface Regression {
   readonly file: string;
@@ -84,7 +85,7 @@ export function faultsToSave({ faults, coverage }: Outcome): PlannedFault[] {
 /** Lists the faults that had to strike and did not. Undefined if there are none. */
 export function listUnstruck(faults: readonly PlannedFault[], coverage: RunCoverage): string | undefined {
   const missed = faults.filter(({ fault, optional }) => optional !== true && !coverage.hasStruck(fault));
-  return missed.length === 0 ? undefined : missed.map((fault) => `"${formatFault(fault)}"`).join(" and ");
+  return missed.length === 0 ? undefined : missed.map((fault) => `"${escapeLine(formatFault(fault))}"`).join(" and ");
 }
 
 const POINTS_SHOWN = 12;
@@ -135,7 +136,7 @@ export async function runRegression<Values>(
   if (violation !== undefined) throw new SimulationError(headlineOf(violation), violation, saved.seed, file);
   const { known, warnings } = coverage;
   if (withoutSeed(saved.test) !== withoutSeed(name))
-    warnings.raise("regression-of-other-test", { file, test: saved.test });
+    warnings.raise("regression-of-other-test", { file, test: escapeLine(saved.test) });
   if (known !== undefined) warnings.raise("known-in-regression", { file, known });
   const what = known === undefined ? describeUnstruck(regression, coverage)?.text : undefined;
   if (what === undefined) return coverage;

@@ -43,6 +43,7 @@ import type { World } from "../world/world.ts";
 import { warning, withId } from "../warnings/warning.ts";
 import { shortList } from "../warnings/collect.ts";
 import type { Level, Warning } from "../warnings/warning.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 
 const RUNS = 100;
 const EXHAUSTIVE_RUNS = 10_000;
@@ -259,7 +260,7 @@ function savedRunToReplay(
   const saved = readRun(file);
   if (withoutSeed(saved.test) === withoutSeed(name) || (saved.version === undefined && saved.test === formerName))
     return { file, saved };
-  warn(name, intended.filter([warning("replay-of-other-test", { file, test: saved.test, name })]));
+  warn(name, intended.filter([warning("replay-of-other-test", { file, test: escapeLine(saved.test), name })]));
   return undefined;
 }
 
