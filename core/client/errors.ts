@@ -1,6 +1,5 @@
 import { Code, codeName } from "../protocol/codes.ts";
 import { recognizeCopies } from "./copies.ts";
-import { warnOnce } from "../base/warnings.ts";
 
 /** ZooKeeper's name of a reply code, such as `NONODE` or `BADVERSION`. */
 export type CodeName = keyof typeof Code;
@@ -68,13 +67,7 @@ recognizeCopies(TransactionError, "TransactionError");
 /** Whether `error` came from this client or its server, with one of `codes` when any are given. */
 export function isZooKeeperError(error: unknown, ...codes: readonly CodeName[]): error is ZooKeeperError {
   if (!(error instanceof ZooKeeperError)) return false;
-  if (codes.length === 0 || codes.some((code) => code === error.code)) return true;
-  for (const code of codes) {
-    const isName = typeof code === "string" && (code in Code || code.startsWith("code "));
-    if (!isName)
-      warnOnce(`isZooKeeperError ignores the unknown code ${JSON.stringify(code)}. Pass a name, such as "NONODE".`);
-  }
-  return false;
+  return codes.length === 0 || codes.some((code) => code === error.code);
 }
 
 /** The call got no reply, but the session may still be alive. */

@@ -193,13 +193,11 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
    * Creating the node itself can fail in the same ways as without `recursive`.
    */
   create(path: string, data?: Data, options?: CreateCallOptions): Promise<string> {
-    if (arguments[3] !== undefined) warnOfFourthArgument("create");
     return this.#create("create", path, data, options, operations.create);
   }
 
   /** As `create`, and also returns the new node's stat. */
   create2(path: string, data?: Data, options?: CreateCallOptions): Promise<Created> {
-    if (arguments[3] !== undefined) warnOfFourthArgument("create2");
     return this.#create("create2", path, data, options, operations.create2);
   }
 
@@ -577,9 +575,4 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
       }
     };
   }
-}
-
-/** Other clients take the mode there. Without it, a node that was meant to be ephemeral stays. */
-function warnOfFourthArgument(method: string): void {
-  warnOnce(`${method} ignores a fourth argument. Pass { mode, acl } as the third.`);
 }

@@ -1,7 +1,6 @@
 /** Neither the kit nor its client drops a misplaced argument in silence. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { isZooKeeperError } from "../../core/client/index.ts";
 import { faults, scenarios } from "../../testing/fast-check.ts";
 import { exclusive, linearizable, simulate } from "../../testing/index.ts";
 import { validateOptions } from "../../testing/simulate/options.ts";
@@ -23,7 +22,6 @@ test("connect applies the options that follow the hosts", async () => {
 });
 
 const withClient = (use) => async (world) => use(await world.connect());
-const isCode = (code) => withClient((zk) => zk.getData("/a").catch((error) => void isZooKeeperError(error, code)));
 test.each([
   ['ignores the hosts "server1:2181/app"', (world) => world.connect("server1:2181/app")],
   ["connect ignores a number", (world) => world.connect(1000)],
@@ -31,10 +29,7 @@ test.each([
   ["world.process ignores a number", (world) => world.process("a", () => {}, 100)],
   ["exclusive takes a name", (world) => exclusive(world, { grace: 0 })],
   ["separates no hosts", (world) => world.partition([["server1", "server2"]], 100)],
-  ["create ignores a fourth argument", withClient((zk) => zk.create("/a", "", undefined, "ephemeral"))],
   ["create2 ignores a Map", withClient((zk) => zk.create2("/a", "", new Map([["mode", "ephemeral"]])))],
-  ['unknown code "NO_NODE"', isCode("NO_NODE")],
-  ['unknown code ["NONODE"]', isCode(["NONODE"])],
 ])("a warning says: %s", async (text, body) => {
   expect(await warningsOf(() => once(body))).toEqual([expect.stringContaining(text)]);
 });
