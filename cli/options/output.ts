@@ -51,7 +51,7 @@ export function isSameFile(first: string, second: string): boolean {
 }
 
 /** The descriptor behind a name such as /dev/stdout, if it is a regular file. Opening it again would truncate a log. */
-function redirectedStream(file: string): number | undefined {
+export function redirectedStream(file: string): number | undefined {
   if (statOf(file)?.isFile() !== true) return undefined;
   if (file === "/dev/stdout") return 1;
   if (file === "/dev/stderr") return 2;

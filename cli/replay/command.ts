@@ -44,6 +44,7 @@ import { isSuite, replaySuite } from "./suite.ts";
 import type { Terminal } from "./terminal.ts";
 import { TERMINAL } from "./terminal.ts";
 import { checkOutputs, writeOutput } from "../options/output.ts";
+import { copyIfOther } from "./replaced.ts";
 import { outputsOf, savesInPlace } from "./outputs.ts";
 import { printable } from "../../core/base/printable.ts";
 import { escapeText, escapeTimeline } from "../../sim/timeline/escape.ts";
@@ -100,13 +101,22 @@ async function replayOne(what: string, options: ReplayOptions, terminal: Termina
   const scenario = unrolled(options.strict ? { ...source.scenario, strict: true } : source.scenario);
   requireHosts(scenario, hosts);
   rejectUnusedOptions(options, hosts);
-  // The scenario is saved first in case the run does not end. That must not take the record out of a failure file.
-  const keepsRecord = source.failure !== undefined && savesInPlace(what, options);
-  if (options.save !== undefined && !keepsRecord) writeOutput(options.save, writeScenario(scenario));
+  saveBeforeRun(what, { ...source, scenario }, options, terminal);
   if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
     terminal.print("The recorded planted bug is left out: real servers have none.");
   if (options.real === true) return await replayOnRealServers(scenario, hosts, findScenario(what), options, terminal);
   return await simulate({ ...source, scenario }, hosts, options, terminal);
+}
+
+/** The scenario is saved first in case the run does not end. That must not take the record out of a failure file. */
+function saveBeforeRun(what: string, { scenario, failure }: Source, options: ReplayOptions, terminal: Terminal): void {
+  const { save } = options;
+  const isInPlace = savesInPlace(what, options);
+  if (save === undefined || (isInPlace && failure !== undefined)) return;
+  const text = writeScenario(scenario);
+  const copy = isInPlace ? undefined : copyIfOther(save, text);
+  if (copy !== undefined) terminal.complain(`--save: ${save} had another scenario, which is kept in ${copy}`);
+  writeOutput(save, text);
 }
 
 async function simulate(

@@ -80,3 +80,12 @@ testWith("a POSIX shell")("replay writes to /dev/null, and appends to a log behi
   expect(status).toBe(0);
   expect(read("log")).toMatch(/^earlier\n\{"model":"zookeeper".*\nPassed\.\n$/s);
 });
+
+test("replay --save keeps a copy of a saved scenario whose values were edited, and none of the same scenario", () => {
+  for (let times = 0; times < 2; times++) expect(run("replay a.json --save mine.json").stderr).toBe("");
+  const edited = read("mine.json").replace("/a", "/edited");
+  write("mine.json", edited);
+  const { status, stderr } = run("replay --save mine.json a.json");
+  expect(status).toBe(0);
+  expect(read(/which is kept in (\S+)/.exec(stderr)[1])).toBe(edited);
+});
