@@ -1,4 +1,7 @@
-/** Ordinary, correct tests that pass on 0.6.0 still pass with the default options. Never edit them: fix the kit instead. */
+/**
+ * With the default options, ordinary correct tests that pass on 0.6.0 still pass, and faulty ones that fail on 0.9.0 still
+ * fail. Never edit either kind: fix the kit instead.
+ */
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
@@ -18,6 +21,24 @@ function outputOf(file, code) {
 }
 
 test.each(sized(FEW, ALL))("%s passes", (name) => expect(outputOf(name, 0)).toContain("1 passed"));
+
+/** The failure of each. The first six pass on 0.8.0. */
+const FAULTY = [
+  ["election-standalone", "two leaders"],
+  ["outbox-drops-event", "test fails: AssertionError"],
+  ["upload-false-ack", "test fails: the body returned false"],
+  ["allowlist-overwritten", "test fails: AssertionError"],
+  ["requeue-reorders", "the ledger has no gap"],
+  ["shards-claim-all", "one owner"],
+  ["lock-runs-unlocked", "mutual exclusion is violated"],
+  ["migration-skips-step", "version 2 with a step missing"],
+  ["registry-stops-renewing", "api is listed"],
+  ["tickets-repeat-last", "tickets: No order"],
+];
+
+test.each(sized(FAULTY.slice(0, 3), FAULTY))("the faulty %s fails", (name, failure) => {
+  expect(outputOf(`../faulty-user-tests/${name}.test.mjs`, 1)).toContain(`SimulationError: ${failure}`);
+});
 
 // It passes on 0.6.0 too, but the kit cannot tell it from code that uses up its retries and never recovers.
 fullTest("a job that abandons its work without an error fails its final check, and the report has the remedy", () => {
