@@ -9,6 +9,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import path from "node:path";
 import { Option } from "commander";
 import type { Command } from "commander";
+import { escapeLine } from "../core/base/printable.ts";
 import { spawn } from "cross-spawn";
 import { isWindows } from "../net/platform.ts";
 import { seedUpTo } from "./options/seed.ts";
@@ -127,7 +128,7 @@ function endOf(child: ChildProcess): Promise<Done> {
     for (const stream of [child.stdout!, child.stderr!]) {
       stream.setEncoding("utf8").on("data", (text: string) => (output += text));
     }
-    child.on("error", (error) => resolve({ code: 2, output: `${error.message}\n` }));
+    child.on("error", (error) => resolve({ code: 2, output: `${escapeLine(error.message)}\n` }));
     child.on("close", (code) => resolve({ code: code ?? INTERRUPTED, output }));
   });
 }

@@ -9,6 +9,7 @@ import { readReport, ReportError } from "../../sim/explore/report.ts";
 import { writeJunit } from "../../sim/explore/format-campaign.ts";
 import { freeStem, whyProtected } from "../../net/output-file.ts";
 import { junitReportOf } from "../options/output-kinds.ts";
+import { keepCopy } from "../options/replaced.ts";
 import { SAVED_SCENARIO } from "../options/saved-scenario.ts";
 
 const REPORT = "report.json";
@@ -72,9 +73,10 @@ export function readReportOf(directory: string): CampaignReport {
   }
 }
 
-export function saveScenario(directory: string, name: string, text: string): string {
+export function saveScenario(directory: string, name: string, text: string, print: (text: string) => void): string {
   const file = `${freeStem(path.join(directory, name), { ".json": SAVED_SCENARIO })}.json`;
   makeDirectories(directory);
+  keepCopy(file, [text], print);
   replace(file, text);
   return file;
 }

@@ -49,7 +49,7 @@ export function reportFailure(
   const name = [...mutants, found.name].join("-");
   const save = (as: string, text: string): void => {
     try {
-      print(`  npx vivarium replay ${printable(quoted(saveScenario(out, as, text)))}`);
+      print(`  npx vivarium replay ${printable(quoted(saveScenario(out, as, text, print)))}`);
     } catch (error) {
       print(`The scenario cannot be saved: ${(error as Error).message}`);
     }

@@ -12,7 +12,6 @@ import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { writesOf } from "../../sim/checkers/history/linearizable.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
-import { writeScenario } from "../../sim/scenario/file.ts";
 import type { TranscriptSource } from "../../sim/timeline/transcript.ts";
 import { Transcript } from "../../sim/timeline/transcript.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
@@ -44,8 +43,8 @@ import { isSuite, replaySuite } from "./suite.ts";
 import type { Terminal } from "./terminal.ts";
 import { TERMINAL } from "./terminal.ts";
 import { checkOutputs, writeOutput } from "../options/output.ts";
-import { copyIfOther } from "./replaced.ts";
-import { outputsOf, savesInPlace } from "./outputs.ts";
+import { save, saveBeforeRun } from "./save.ts";
+import { outputsOf } from "./outputs.ts";
 import { printable } from "../../core/base/printable.ts";
 import { escapeText, escapeTimeline } from "../../sim/timeline/escape.ts";
 
@@ -101,22 +100,11 @@ async function replayOne(what: string, options: ReplayOptions, terminal: Termina
   const scenario = unrolled(options.strict ? { ...source.scenario, strict: true } : source.scenario);
   requireHosts(scenario, hosts);
   rejectUnusedOptions(options, hosts);
-  saveBeforeRun(what, { ...source, scenario }, options, terminal);
+  if (options.save !== undefined) saveBeforeRun(options.save, scenario, terminal.print);
   if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
     terminal.print("The recorded planted bug is left out: real servers have none.");
   if (options.real === true) return await replayOnRealServers(scenario, hosts, findScenario(what), options, terminal);
   return await simulate({ ...source, scenario }, hosts, options, terminal);
-}
-
-/** The scenario is saved first in case the run does not end. That must not take the record out of a failure file. */
-function saveBeforeRun(what: string, { scenario, failure }: Source, options: ReplayOptions, terminal: Terminal): void {
-  const { save } = options;
-  const isInPlace = savesInPlace(what, options);
-  if (save === undefined || (isInPlace && failure !== undefined)) return;
-  const text = writeScenario(scenario);
-  const copy = isInPlace ? undefined : copyIfOther(save, text);
-  if (copy !== undefined) terminal.complain(`--save: ${save} had another scenario, which is kept in ${copy}`);
-  writeOutput(save, text);
 }
 
 async function simulate(
@@ -181,7 +169,8 @@ async function simulate(
     notes.push("To try the schedule under other latencies, add --latencies 100.");
   notes.push(...hintsOn(result, options));
   if (notes.length > 0) print(`\n${notes.map(printable).join("\n")}`);
-  if (options.save !== undefined) writeOutput(options.save, writeFailure(scenario, mutants, timeline.report, VERSION));
+  if (options.save !== undefined)
+    save(options.save, scenario, writeFailure(scenario, mutants, timeline.report, VERSION), print);
   await writePage(options, () => recordScenario(scenario, mutants), print);
   return result;
 }

@@ -103,7 +103,7 @@ ensemble, with the faults that the seed generates before its first run.
 Limits:
 
 - --save, --history, --html and --junit replace only an empty file or an earlier output of their kind. --save may also
-  update the JSON file that is replayed. If it replaces another scenario, it keeps a copy in .vivarium/replaced.
+  update the JSON file that is replayed. It keeps a copy of what it replaces in .vivarium/replaced, beside the file.
 - A run of more than a million events gets no list of causes.
 - With --real, the servers ignore a scenario's firstId, sizes, limits, weights, groups, turn, quorumSasl,
   connectionTokens, phases and probes.

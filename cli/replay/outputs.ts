@@ -18,7 +18,7 @@ export function outputsOf(options: ReplayOptions, what?: string): Output[] {
 }
 
 /** Whether `--save` names the file that is replayed. A seed or a name from the catalogue comes before such a file. */
-export function savesInPlace(what: string, { save }: ReplayOptions): boolean {
+function savesInPlace(what: string, { save }: ReplayOptions): boolean {
   if (save === undefined || /^\d+$/.test(what) || findScenario(what) !== undefined) return false;
   return isSameFile(what, save);
 }

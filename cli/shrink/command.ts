@@ -32,6 +32,7 @@ import { describeShrinking, shrinkInWorker } from "./run.ts";
 import { duration } from "../options/time.ts";
 import type { OutputKind } from "../../net/output-file.ts";
 import { freeStem } from "../../net/output-file.ts";
+import { keepCopy } from "../options/replaced.ts";
 import { SAVED_SCENARIO } from "../options/saved-scenario.ts";
 import { printable } from "../../core/base/printable.ts";
 import { escapeTimeline } from "../../sim/timeline/escape.ts";
@@ -76,7 +77,8 @@ Removes faults, requests, clients and servers, and rounds settings and times, as
 violated. If the original passes without its faults, so does the result.
 Prints the timeline, and writes a scenario for "vivarium replay" and a vitest test that fails until the bug
 is fixed. With a planted bug, the test passes and checks that the bug is caught.
-If a file of your own has the name of either, both names get a number.
+If a file of your own has the name of either, both names get a number. An earlier result is replaced, and
+a copy of it is kept in .vivarium/replaced, beside the files.
 Ctrl-C ends the search and keeps what it has found. So does a run that exhausts memory, or that takes more CPU time
 than both ${HANG_SECONDS} s and --seconds.
 
@@ -142,9 +144,12 @@ function saveAndPrint(
   const run = timelineOf(scenario, { mutants });
   const written = writeFailure(scenario, mutants, run.report, VERSION);
   const timelineText = formatTimeline(escapeTimeline(withCauses(run, scenario, mutants)));
+  const testText = writeTest(scenario, violation, { mutants: [...mutants], seeds });
   try {
+    keepCopy(file, [written], print);
+    keepCopy(test, [testText], print);
     replace(file, written);
-    replace(test, writeTest(scenario, violation, { mutants: [...mutants], seeds }));
+    replace(test, testText);
   } catch (error) {
     // Print the result, which took long to find, so that it is not lost.
     print(`${timelineText}\n\n${written}`);
