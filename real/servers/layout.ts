@@ -104,18 +104,23 @@ export function connectString(servers: readonly LocalServer[]): string {
  * quorum of the old one, so acknowledged writes could be lost.
  */
 function checkEarlier(dataDir: string, servers: number): void {
-  let text: string;
-  try {
-    text = fs.readFileSync(path.join(dataDir, "server-1", "zoo.cfg"), "utf8");
-  } catch {
-    return;
-  }
-  const before = text.match(/^server\.\d+=.*:participant$/gm)?.length ?? 0;
+  const before = earlierConfig(path.join(dataDir, "server-1")).match(/^server\.\d+=.*:participant$/gm)?.length ?? 0;
   if (before === 0 || before === servers) return;
   throw new StartError(
     `--servers: ${dataDir} holds an ensemble of ${before}; write --servers ${before}, or choose another --data-dir for a new ensemble`,
     ExitCode.invocation,
   );
+}
+
+/** As this command wrote it. With `reconfigEnabled`, the server takes the members out of zoo.cfg, and keeps the original. */
+function earlierConfig(directory: string): string {
+  const read = (name: string): string => fs.readFileSync(path.join(directory, name), "utf8");
+  try {
+    const text = read("zoo.cfg");
+    return /^dynamicConfigFile=/m.test(text) ? read("zoo.cfg.bak") : text;
+  } catch {
+    return "";
+  }
 }
 
 export type PeerPorts = Pick<LocalServer, "quorumPort" | "electionPort">;

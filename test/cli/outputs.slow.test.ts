@@ -81,11 +81,38 @@ testWith("a POSIX shell")("replay writes to /dev/null, and appends to a log behi
   expect(read("log")).toMatch(/^earlier\n\{"model":"zookeeper".*\nPassed\.\n$/s);
 });
 
-test("replay --save keeps a copy of a saved scenario whose values were edited, and none of the same scenario", () => {
-  for (let times = 0; times < 2; times++) expect(run("replay a.json --save mine.json").stderr).toBe("");
-  const edited = read("mine.json").replace("/a", "/edited");
-  write("mine.json", edited);
-  const { status, stderr } = run("replay --save mine.json a.json");
-  expect(status).toBe(0);
-  expect(read(/which is kept in (\S+)/.exec(stderr)[1])).toBe(edited);
+const copiesOf = (line) => Array.from(run(line).stdout.matchAll(/ is kept in (\S+)/g), ([, copy]) => read(copy));
+
+function edit(name) {
+  write(name, read(name).replace("/a", "/edited"));
+  return read(name);
+}
+
+test("replay --save keeps a copy of a saved scenario whose values were edited", () => {
+  expect(copiesOf("replay a.json --save mine.json")).toEqual([]);
+  const edited = edit("mine.json");
+  expect(copiesOf("replay --save mine.json a.json")).toEqual([edited]);
+});
+
+test("replay --save keeps a copy of a failure's record, unless it writes the same again", () => {
+  const failing = "replay two-leaders -m commit-without-quorum --save f.json";
+  expect([copiesOf(failing), copiesOf(failing)]).toEqual([[], []]);
+  const failure = read("f.json");
+  expect(run("replay two-leaders --real --transcript --save f.json").status).toBe(2);
+  expect(copiesOf("replay two-leaders --save f.json")).toEqual([failure]);
+});
+
+test("shrink keeps a copy of its earlier test whose values were edited", () => {
+  write("a.json", MINE.replace('"create"', '"exists","expect":"OK"'));
+  const line = "shrink a.json --seconds 1 -o out";
+  expect(copiesOf(line)).toEqual([]);
+  const edited = edit("out/unexpected-result-unnamed.test.ts");
+  expect(copiesOf(line)).toContain(edited);
+});
+
+test("ensemble refuses another number of voters after a server has moved its members into a dynamic file", () => {
+  const members = [1, 2, 3].map((id) => `server.${id}=127.0.0.1:288${id}:388${id}:participant\n`);
+  write("d/server-1/zoo.cfg.bak", members.join(""));
+  write("d/server-1/zoo.cfg", "# Written by `vivarium ensemble`\ndynamicConfigFile=/moved/zoo.cfg.dynamic.100000000\n");
+  expect(run("ensemble -p 0 -d d -n 1")).toMatchObject(refusal("holds an ensemble of 3"));
 });
