@@ -101,6 +101,8 @@ function isIn(input: unknown, value: unknown): boolean {
 
 function synchronous<T>(method: string, result: T): T {
   if (typeof result !== "object" || result === null) return result;
+  if (String(Reflect.get(result, Symbol.toStringTag)).endsWith("Generator"))
+    throw new TypeError(`the model's ${method} is a generator function, which never runs; use a plain function`);
   if (typeof (result as Partial<PromiseLike<unknown>>).then !== "function") return result;
   // An unhandled rejection would end the process of a caller that catches this error.
   Promise.resolve(result).catch(() => {});

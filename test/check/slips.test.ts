@@ -76,3 +76,14 @@ test("verifyOrder warns of a claimed order that is not a number", async () => {
   const history = historyOf({ input: 1, output: 1, order: NaN });
   expect(await warningsOf(() => verifyOrder(history, counter))).toEqual([expect.stringContaining('"order"')]);
 });
+
+test("a model whose step is a generator function is refused", () => {
+  const operations = [{ process: "ann", called: 1, returned: 2, input: 1, output: 3 }];
+  const model = {
+    init: () => 0,
+    *step(state) {
+      yield state;
+    },
+  };
+  expect(() => findOrder({ operations }, model)).toThrow("generator function");
+});

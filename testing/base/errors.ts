@@ -109,9 +109,12 @@ export const LOSS_CODES: RegExp =
 
 /** Whether the error, or one that it wraps, has the code of a lost connection or session. */
 export function isLoss(error: unknown): boolean {
-  const reportsLoss = ({ name, code }: Error & { readonly code?: unknown }): boolean =>
-    name === "LostError" || LOSS_CODES.test(`${name} ${String(code)}`);
   return chainOf(error).some(reportsLoss);
+}
+
+/** Looks at this error alone, not at its causes. */
+export function reportsLoss(error: unknown): boolean {
+  return isError(error) && (error.name === "LostError" || LOSS_CODES.test(`${error.name} ${String(error.code)}`));
 }
 
 /** Of `vi.waitFor` and `vi.waitUntil`, the cause that `expect.poll` adds, and of node:test's `t.waitFor`. */

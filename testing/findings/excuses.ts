@@ -11,7 +11,15 @@
  * decide the undecided failures.
  */
 import type { Millis } from "../../core/actor.ts";
-import { chainOf, isBug, isLoss, isPrecondition, isProgrammingError, isTimeoutOfWait } from "../base/errors.ts";
+import {
+  chainOf,
+  isBug,
+  isLoss,
+  isPrecondition,
+  isProgrammingError,
+  isTimeoutOfWait,
+  reportsLoss,
+} from "../base/errors.ts";
 import { matchKnown } from "../base/known.ts";
 import type { Violation } from "../base/violation.ts";
 import { DEFAULT_SESSION } from "../faults/faults.ts";
@@ -116,12 +124,13 @@ export class Excuses {
   #excuseProcess(violation: Violation, actor: ProcessActor): Excuse | undefined {
     const { error } = violation;
     const process = actor.name;
-    const isExplained = this.#isExplained(violation, actor);
-    if (isExplained && isLoss(error)) return { kind: "gave up", process };
     if (process === TEST && this.#hasBodyRead) return undefined;
     // An assertion may be about a deadline or a fallback from the time of the outage.
-    if (!isBug(error) && !isLoss(error) && this.#hasReplyAfterOutage(actor)) return undefined;
-    if (isExplained) return { kind: "gave up", process };
+    if (!isBug(error) && !reportsLoss(error) && this.#hasReplyAfterOutage(actor)) {
+      // An error with a loss as its cause may only pass that loss on, or may report the damage that it has done.
+      return isLoss(error) ? this.#ifUndecided(violation) : undefined;
+    }
+    if (this.#isExplained(violation, actor)) return { kind: "gave up", process };
     return this.#ifUndecided(violation) ?? this.#ifAtModuleTimeout(error, process);
   }
 

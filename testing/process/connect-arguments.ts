@@ -11,7 +11,8 @@ export function optionsAmong([first, second]: readonly unknown[], servers: strin
       `${SUBJECT} ignores the hosts "${first}" and any chroot in them. ` +
         'To choose simulated servers or a chroot, pass an object, such as { hosts: world.connectString + "/app" }.',
     );
-  const areOptionsSecond = isHosts || first === undefined;
+  // `Array.from({ length: 2 }, connect)` passes undefined and an index.
+  const areOptionsSecond = isHosts || (first === undefined && typeof second === "object");
   if (!areOptionsSecond && typeof second === "object")
     warnOnce(`${SUBJECT} ignores its second argument. Pass all options in the first.`);
   const options = areOptionsSecond ? second : first;

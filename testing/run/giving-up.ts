@@ -1,11 +1,11 @@
 /** Words the warnings for the failures that an outage has excused. findings/excuses.ts decides which those are. */
 import type { Runner } from "../world/runner.ts";
 import { TEST } from "../process/simulated-process.ts";
-import { isAssertion, isBug, isError, isLoss } from "../base/errors.ts";
+import { isAssertion, isBug, isError, reportsLoss } from "../base/errors.ts";
 import { wordingOf } from "../base/violation.ts";
 import type { Excuse, Failure } from "../findings/excuses.ts";
 import { placeIn } from "../runtime/origin.ts";
-import { quoteOf } from "../warnings/answers.ts";
+import { entryFor, quoteOf } from "../warnings/answers.ts";
 import { excerptOf, inOneLine } from "../warnings/excerpt.ts";
 import type { Facts, Quotes, Warning, Wording } from "../warnings/warning.ts";
 import { warning } from "../warnings/warning.ts";
@@ -25,7 +25,7 @@ function warningFor(runner: Runner, failure: Failure, excuse: Excuse): Warning {
   const key = `${runner.supervisorOf(excuse.process).role} gave up`;
   const facts = factsOfGivingUp(runner, failure);
   if (excuse.kind === "gave up") {
-    const report = isLoss(failure.violation.error) ? undefined : "world.reportViolation(name, message)";
+    const report = reportsLoss(failure.violation.error) ? undefined : "world.reportViolation(name, message)";
     return { ...warning("gave-up", { ...facts, report }, key), formerly: wordingsOf(facts) };
   }
   const timer = `${excuse.timer.passes} in ${excuse.timer.process}`;
@@ -79,14 +79,14 @@ function undecided(runner: Runner, failure: Failure): Warning {
 function describeProcess(name: string, what: string, place: string | undefined): Described {
   const failure = excerptOf(what);
   const subject = name === TEST ? "The body" : name;
-  const quotes = { narrow: quoteOf(`Undecided: ${failure}`), wide: `${subject} failed in a long outage` };
+  const quotes = { narrow: quoteOf(`Undecided: ${failure}`), wide: entryFor([`${subject} failed in a long outage`]) };
   return { failure, subject, key: place ?? name, quotes };
 }
 
 function describeCheck({ violation }: Failure): Described {
   const { invariant, what } = wordingOf(violation);
   const name = inOneLine(invariant);
-  const quote = `Undecided: ${name}:`;
+  const quote = entryFor([`Undecided: ${name}:`]);
   const quotes = { narrow: quote, wide: quote };
   return { failure: `${name}: ${excerptOf(what)}`, subject: "This check", key: `check ${name}`, quotes };
 }
@@ -98,7 +98,7 @@ function placeOf({ violation: { error }, source }: Failure): string | undefined 
   return placeIn(thrown ?? "") ?? placeIn(declared ?? "");
 }
 
-/** In 0.8.0, an undecided failure had the warning `gave-up`, with two more sentences. */
+/** In 0.8.0, an undecided failure had the warning `gave-up`, mostly with two more sentences. */
 function formerWordingsOf(runner: Runner, failure: Failure): Wording[] {
   const { periodWith, periodWithout } = runner.coverage.timing.longOutage ?? {};
   const counts = ` With an explicit faultPeriod, such as faultPeriod: ${periodWith}, assertions, properties and unexplained errors count in this outage, and fail the test.`;
@@ -107,5 +107,6 @@ function formerWordingsOf(runner: Runner, failure: Failure): Wording[] {
   const { what, error } = failure.violation;
   const isOrdinary = failure.source.kind === "process" && !isAssertion(error);
   const facts = { ...factsOfGivingUp(runner, failure), error: isOrdinary ? what : inOneLine(what) };
-  return wordingsOf(facts).map((one) => ({ ...one, text: one.text + counts + leavesOut }));
+  const unexplained = wordingsOf(facts).map((one) => ({ ...one, text: one.text + counts + leavesOut }));
+  return [...unexplained, ...wordingsOf(facts)];
 }

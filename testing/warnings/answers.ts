@@ -15,9 +15,15 @@ const LONG_NUMBER = /(?:\d+\.)?\d{3,}(?:\.\d+)?/;
 /** An entry of `intended` that matches a warning with `text`, also if its long numbers change. */
 export function quoteOf(text: string): Entry {
   const start = text.length > QUOTE_MAX ? text.slice(0, QUOTE_MAX).replace(/[\d.\uD800-\uDBFF]+$/, "") : text;
-  const parts = start.split(LONG_NUMBER);
-  if (parts.length === 1) return start;
-  return new RegExp(parts.map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")).join("[\\d.]+"));
+  return entryFor(start.split(LONG_NUMBER));
+}
+
+/** Matches the parts with numbers between them. Its code has no backslash or `#`, which a TAP reporter would escape. */
+export function entryFor(parts: readonly string[]): Entry {
+  const text = parts.join("");
+  if (parts.length === 1 && !/["#\\\p{Cc}]/u.test(text)) return text;
+  const escape = (special: string): string => ("$()*+./?{|}".includes(special) ? `[${special}]` : ".");
+  return new RegExp(parts.map((part) => part.replace(/[#$()*+./?[\\\]^{|}\p{Cc}]/gu, escape)).join("[0-9.]+"));
 }
 
 /** `present`: the test's entries, which the printed line has to keep. */
@@ -25,8 +31,10 @@ export function describeAnswers(quotes: readonly Quotes[], present: readonly Ent
   const narrow = new Set(quotes.map((one) => asCode(one.narrow)));
   const added = narrow.size <= NARROW_MAX ? narrow : new Set(quotes.map((one) => asCode(one.wide)));
   const entries = [...present.map(asCode), ...added].join(", ");
-  const replaces = present.length === 0 ? "" : " (replaces your list)";
-  return ["  failOnWarning: true, // this is a bug", `  intended: [${entries}], // this is intended${replaces}`];
+  return [
+    "  failOnWarning: true, // this is a bug",
+    `  intended: [${entries}], // this is intended (keep all entries in one list)`,
+  ];
 }
 
 function asCode(entry: Entry): string {

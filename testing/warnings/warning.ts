@@ -38,7 +38,7 @@ export interface ReplayStop {
 
 export interface Quotes {
   readonly narrow: string | RegExp;
-  readonly wide: string;
+  readonly wide: string | RegExp;
 }
 
 export const LEVELS = Object.keys(WARNINGS) as readonly Level[];

@@ -27,6 +27,7 @@ const afterReply = (then) => (world) => {
   world.process("app", main);
 };
 
+const lost = () => Object.assign(new Error("expired"), { code: "SESSIONEXPIRED" });
 const throws = (error) => () => Promise.reject(error);
 
 test.each([
@@ -64,6 +65,11 @@ test.each([
     afterSettling(async (world, result) => result === "stored" || (await world.connect()).getData("/order")),
     /^test fails.*NONODE/,
   ],
+  [
+    "a lost write with the lost session as its cause",
+    afterSettling((world) => world.tree().has("/order") || Promise.reject(new Error("no order", { cause: lost() }))),
+    /^test fails.*no order/,
+  ],
   ["an error of ZooKeeper after the outage", afterReply((zk) => zk.getData("/none")), /^app fails.*NONODE/],
   ["an ordinary error after a reply", afterReply(throws(new Error("no setup"))), /^app fails.*no setup/],
   ["an exit after a reply", afterReply(() => process.exit(1)), /^app fails.*exit/],
@@ -75,10 +81,11 @@ test.each([
   expect(await warningsOf(body, { faultPeriod: 3000 })).toEqual([]);
 });
 
-test("a lost session is excused even after a reply", async () => {
-  const lost = Object.assign(new Error("expired"), { code: "SESSIONEXPIRED" });
-  const body = afterReply(throws(new Error("no session", { cause: lost })));
-  expect(await warningsOf(body, { failOnWarning: true })).toEqual([expect.stringMatching(/^app gave up/)]);
+test("after a reply, a lost session is excused, and an error that has one as its cause is undecided", async () => {
+  const direct = afterReply(throws(lost()));
+  expect(await warningsOf(direct, { failOnWarning: true })).toEqual([expect.stringMatching(/^app gave up/)]);
+  const wrapped = afterReply(throws(new Error("no order", { cause: lost() })));
+  expect(await warningsOf(wrapped)).toEqual([expect.stringMatching(/^Undecided: Error: no order/)]);
 });
 
 test.each([

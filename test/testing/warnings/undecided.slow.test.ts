@@ -128,6 +128,7 @@ test.each([
 ])("the printed entry for %j is valid code, and matches %j", (text, later) => {
   const lines = describeAnswers([{ narrow: quoteOf(text), wide: "wide" }], [/present/i]);
   const [present, entry] = optionsFor("intended", lines.join("\n")).intended;
+  expect(lines.join()).not.toMatch(/[#\\]/);
   expect(present).toEqual(/present/i);
   expect([text, later, "other"].map((one) => matchFirstLine(entry, one))).toEqual([true, true, false]);
 });
