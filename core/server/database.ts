@@ -29,11 +29,11 @@ export class Database {
   committedLog: CommittedLog;
   #fuzzyUntil: number;
 
-  constructor(cx: Context, config: ServerConfig, recovered: Recovered, bugs: Bugs) {
+  constructor(cx: Context, config: ServerConfig, recovered: Recovered, bugs: Bugs, sessionIdOffset: number = 0) {
     this.#config = config;
     this.#bugs = bugs;
     this.#planted = plantedFastForward(bugs);
-    this.sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall);
+    this.sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall + sessionIdOffset);
     this.tree = recovered.tree;
     this.#fuzzyUntil = recovered.fuzzyUntil ?? -1;
     this.log = this.#newLog();

@@ -7,6 +7,7 @@ import { EXIT_INVALID_INVOCATION } from "../exit-codes.ts";
 import type { Limits } from "../limits.ts";
 import { limitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
+import { drawSessionIdOffset } from "../session/tracker.ts";
 import { Replies } from "../pipeline/replies.ts";
 import { LOCAL_OWNER } from "../pipeline/request.ts";
 import type { InFlight, Request } from "../pipeline/request.ts";
@@ -24,6 +25,7 @@ export class ServerParts {
   readonly config: ServerConfig;
   readonly limits: Limits;
   readonly bugs: Bugs;
+  readonly sessionIdOffset: number;
   readonly stats: ServerStats;
   readonly replies: Replies;
   readonly disk: DiskRunner = new DiskRunner();
@@ -36,6 +38,7 @@ export class ServerParts {
     this.config = config;
     this.limits = limitsOf(config);
     this.bugs = bugs;
+    this.sessionIdOffset = drawSessionIdOffset(prng.fork("session ids"));
     this.#server = server;
     this.stats = new ServerStats(config.slowRequestThreshold);
     this.replies = plantedReplies(bugs, this.stats) ?? new Replies(this.stats);

@@ -332,7 +332,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
 
   #serve(cx: Context, { tree, sessions: recovered }: Image): void {
     const { config, bugs, stats, replies, disk } = this.#parts;
-    const sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall);
+    const sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall + this.#parts.sessionIdOffset);
     // On restart every known session gets a full fresh timeout.
     for (const [id, timeout] of recovered) sessions.add(id, timeout, cx.now);
     closeDeadSessions(cx, sessions, tree);

@@ -12,6 +12,7 @@ import type { Millis } from "../actor.ts";
 import { Buckets } from "../base/buckets.ts";
 import type { ServerId, SessionId } from "../base/ids.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
+import type { Prng } from "../base/prng.ts";
 import { invariant } from "../invariant.ts";
 import { Code } from "../protocol/codes.ts";
 import { EndedSessions } from "./ended-sessions.ts";
@@ -32,6 +33,14 @@ export function firstSessionId(serverId: ServerId | number, clock: Millis): Sess
   const server = BigInt.asUintN(8, BigInt(serverId)) << 56n;
   const id = BigInt.asIntN(64, server | (BigInt.asUintN(40, BigInt(Math.floor(clock))) << 16n));
   return (id === CONTAINER_OWNER ? id + 1n : id) as SessionId;
+}
+
+/**
+ * 40 random bits that a server adds to its clock for {@link firstSessionId}. The clock alone repeats if it is set back,
+ * and these bits alone repeat if a caller passes a fixed seed.
+ */
+export function drawSessionIdOffset(prng: Prng): number {
+  return prng.below(2 ** 8) * 2 ** 32 + prng.next();
 }
 
 /** A client's activity, as a learner reports it to its leader. */
@@ -62,10 +71,7 @@ export class SessionTracker {
   /** Numbers the batches of touches. A session with another `touchRound` is not in the current batch yet. */
   #round = 1;
 
-  /**
-   * `seedFrom` must be later at every start of the same server, or ids could return: a machine's uptime (Java) or the
-   * wall clock, not a process's age.
-   */
+  /** `seedFrom` must differ at every start of the same server, or ids could return: see {@link drawSessionIdOffset}. */
   constructor(tickTime: Millis, serverId: ServerId | number, seedFrom: Millis) {
     this.local = new LocalSessions(tickTime);
     this.#tickTime = tickTime;

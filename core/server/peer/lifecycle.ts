@@ -176,7 +176,7 @@ export class PeerLifecycle {
     if (result instanceof StorageError) return cx.halt(EXIT_DATA_DIRECTORY, startFailure(result));
     const { config, bugs, stats } = this.#parts;
     const { tree } = result;
-    this.database = new Database(cx, config, result, bugs);
+    this.database = new Database(cx, config, result, bugs, this.#parts.sessionIdOffset);
     this.files.onRecovered(result.skipped);
     this.#membership.onRecovered(cx, tree);
     // The election reads this server's address first, because the replaced configuration may lack it.

@@ -15,6 +15,9 @@ const NEW_VOTERS = {
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
+  "session-id-repeats-after-clock-step": {
+    bug: patch("Z1", "core/server/standalone.js", "this.#parts.sessionIdOffset", "0"),
+  },
   // Both the mark of a SNAP and the lineage show that the member had a history.
   "trust-empty-member-forgets-its-snapshot": {
     bug: {
