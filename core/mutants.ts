@@ -347,6 +347,17 @@ const ENSEMBLE = [
   },
   { name: "sync-is-local", what: "A learner answers a sync without its leader.", breaks: "C6" },
   {
+    name: "sync-not-confirmed",
+    what: "A leader answers a sync without a quorum, although it may be deposed.",
+    history: "ZOOKEEPER-1675",
+    breaks: "C6",
+  },
+  {
+    name: "refusal-not-confirmed",
+    what: "A leader reports a session as expired without a quorum, although it may be deposed.",
+    breaks: "E2",
+  },
+  {
     name: "session-expires-early",
     what: "Sessions on a learner expire after half their timeout.",
     breaks: "E2",

@@ -356,6 +356,19 @@ export interface Touch {
 }
 
 const TOUCH_BYTES = 12;
+const TOKEN_MAX = 0xffff_ffff;
+
+/**
+ * The zxid field of a PING with which a leader confirms its quorum. Every learner, Apache's too, repeats that field and
+ * does not read it. A token has the epoch 0, unlike the periodic pings of an established leader. No send queue is long
+ * enough to hold one token twice.
+ */
+export function tokenOfRound(round: number): Zxid {
+  return (((round - 1) % TOKEN_MAX) + 1) as Zxid;
+}
+export function isRoundToken(zxid: number): boolean {
+  return zxid > 0 && zxid <= TOKEN_MAX;
+}
 
 /**
  * A learner's reply to a PING. Java's leader closes the connection if the data is null or longer than `dataMax` bytes,

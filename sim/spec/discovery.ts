@@ -135,5 +135,6 @@ function isNonVoter({ learner, term }: Link, state: State): boolean {
 function termOf({ name, acceptedEpoch, currentEpoch, history }: Server, config: Config): Term {
   const began = { leader: name, acceptedEpoch, currentEpoch, base: history, config };
   const histories = { first: 0, initial: history, history, committed: history };
-  return { ...began, epoch: 0, phase: "discovery", promises: new Map(), ...histories, acks: new Map() };
+  const heard = { promises: new Map(), acks: new Map(), requests: 0, confirmations: new Map() };
+  return { ...began, epoch: 0, phase: "discovery", ...histories, ...heard };
 }

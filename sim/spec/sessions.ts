@@ -62,13 +62,13 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
     void sessions.set(session, { openedIn: Infinity, status: "open", ...sessions.get(session), password }),
 };
 
-/** The answer "session expired". A server of an earlier epoch cannot know the session. */
+/** The answer "session expired". A local session is known only to its own server. */
 export const refuse: Action<Handshake, Sessions> = {
   name: "RefuseSession",
   guards: [
-    needs("E2", "the session has ended, or the password is wrong",
-      ({ hello: { session, password, before }, server }, sessions) =>
-        before?.password !== password || before.openedIn > server.epoch || sessions.get(session)?.status !== "open"),
+    needs("E2", "the session has ended or is local, or the password is wrong",
+      ({ hello: { session, password, before } }, sessions) =>
+        before?.password !== password || before.openedIn === Infinity || sessions.get(session)?.status !== "open"),
   ],
 };
 

@@ -75,6 +75,9 @@ export interface Term {
   committed: Zxid;
   /** The learners that have acknowledged NEWLEADER on their present link, and the last txn that each has acknowledged. */
   readonly acks: Map<string, Zxid>;
+  /** How many requests have needed a confirmation, and how many of them preceded each learner's last message. */
+  requests: number;
+  readonly confirmations: Map<string, number>;
 }
 
 /**

@@ -177,7 +177,7 @@ export class ClientHistory {
   readonly retried: Set<Call> = new Set();
   /** When a client first tried to resume each session, successfully or not. */
   readonly resumed: Map<bigint, Micros> = new Map();
-  /** The newest zxid of an acknowledged write per epoch, for checking the syncs of a deposed leader. */
+  /** The newest zxid of an acknowledged write per epoch, for checking syncs. */
   readonly #known: Map<number, number> = new Map();
   readonly #now: () => Micros;
   readonly #epochOf: (server: string) => number;

@@ -2,6 +2,7 @@
 import type { Actor, Address, Context, Millis, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
+import type { Mutants } from "../../core/mutants.ts";
 import { PeerActor } from "../../core/server/peer/peer.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
@@ -36,6 +37,7 @@ import type { FaultLog } from "../../sim/faults/fault-log.ts";
 const SERVER_DELAY: Micros = 100_000;
 const SETTLED_WITHIN: Millis = 10_000;
 const EVENTS_MAX = 3_000_000;
+const UNCONFIRMED: Mutants = new Set(["sync-not-confirmed", "refusal-not-confirmed"]);
 
 export interface BackendOptions {
   readonly seed: number;
@@ -59,6 +61,11 @@ export interface BackendOptions {
    * the first write to a closed peer fails.
    */
   readonly earlierTcp?: boolean;
+  /**
+   * @internal A leader answers a sync and refuses a session without a quorum, as Apache's does. For saved runs of formats
+   * 1 to 6, and for `torture`.
+   */
+  readonly answersUnconfirmed?: boolean;
 }
 
 export class SimulatedBackend implements Backend {
@@ -77,6 +84,7 @@ export class SimulatedBackend implements Backend {
   constructor(options: BackendOptions) {
     const { seed, latencies, servers = 3, config, ensemble, names, listeners = [], earlierTcp = false } = options;
     const clock = (this.#clock = { ...STEADY_CLOCK, wallOrigin: options.wallOrigin ?? STEADY_CLOCK.wallOrigin });
+    const planted = options.answersUnconfirmed ? { mutants: UNCONFIRMED } : {};
     this.#ensemble = new Ensemble({
       clockOf: () => clock,
       seed,
@@ -86,7 +94,7 @@ export class SimulatedBackend implements Backend {
       listeners,
       ...(config && { config }),
       ...(ensemble && { ensemble }),
-      boot: (options, bootSeed) => new PeerActor(options, bootSeed),
+      boot: (options, bootSeed) => new PeerActor(options, bootSeed, planted),
       onExit: (host, exit) => this.#onExit(host, exit),
     });
     for (const [file, bytes] of options.serverFiles ?? [])

@@ -55,6 +55,7 @@ function worldOf(saved: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
     earlierTcp: isBefore4,
     prolongsOnce: isBefore4,
     delaysFailover: version < 5,
+    ...(version < 7 && { answersUnconfirmed: true }),
     ...(version < 6 && { wallOrigin: undefined }),
   };
 }

@@ -18,6 +18,7 @@ export const syncOnDeposedLeader: Mode = mode({
   reported: "ZOOKEEPER-1675, jepsen#399",
   whose: "user", // The application must handle it, not the client library.
   breaks: READ_IS_CURRENT,
+  plan: { answersUnconfirmed: true }, // Apache's leader does that.
   naive: (client): Reading => ({ client, read: afterSync }), // Must violate the property in `breaks`.
   careful: (client): Reading => ({ client, read: afterWrite }), // Must pass the same test.
   async test(world, { client, read }) {
@@ -55,7 +56,7 @@ async function afterSync(zk: Session, path: string): Promise<string> {
   return (await retrying(() => zk.get(path))).data;
 }
 
-/** Unlike `sync`, a write needs a quorum, so a deposed leader cannot complete it. */
+/** Unlike Apache's `sync`, a write needs a quorum, so a deposed leader cannot complete it. */
 async function afterWrite(zk: Session, path: string): Promise<string> {
   await retrying(() => zk.set("/barrier", ""));
   return (await retrying(() => zk.get(path))).data;

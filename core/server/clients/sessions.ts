@@ -246,7 +246,11 @@ export class ClientSessions {
   onClosed(cx: Context, id: SessionId): void {
     const link = this.#bySession.get(id);
     this.#bySession.delete(id);
-    if (link !== undefined) this.#connections.close(cx, link);
+    if (link === undefined) return;
+    // The leader's refusal has waited for this commit, and would find the connection closed.
+    const awaitsRefusal = link.phase === "connecting" && link.tracked === undefined;
+    if (awaitsRefusal && !this.#state?.bugs.refusalNotConfirmed) this.#refuse(cx, link);
+    else this.#connections.close(cx, link);
   }
 
   /** The connection is gone; its session lives on. */

@@ -10,7 +10,6 @@
  * exactly the zxids after it, up to lastProposed.
  */
 import type { Context, DiskOp, DiskOutcome, Millis, ServerMark } from "../../actor.ts";
-import { Deque } from "../../base/deque.ts";
 import { ZXID_COUNTER_MAX, ZXID_ZERO, counterOf } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../../exit-codes.ts";
@@ -23,10 +22,9 @@ import type { TxnSink } from "../../pipeline/prepare.ts";
 import type { InFlight, Request } from "../../pipeline/request.ts";
 import { plantedProposals } from "../../planted/zab-proposals.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
-import { PacketType } from "../../protocol/quorum-packets.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
 import { QuorumConfig } from "../../quorum/config.ts";
-import type { LearnerLink } from "./learner-link.ts";
+import { Barriers } from "./barriers.ts";
 import type { LearnerTable } from "./learner-table.ts";
 import type { PendingProposal } from "./proposals.ts";
 import { Proposals } from "./proposals.ts";
@@ -34,13 +32,6 @@ import type { SyncedFollowers } from "../reconfig.ts";
 import { LeaderReconfigGate, designatedLeader } from "../reconfig.ts";
 import type { Proposal, RoleHost } from "../role.ts";
 import type { Audit } from "../../verify.ts";
-
-/** A sync that waits for all earlier proposals. It is from a local client (`request`) or from a learner (`link`). */
-interface Barrier {
-  readonly after: Zxid;
-  readonly request: Request | undefined;
-  readonly link: LearnerLink | undefined;
-}
 
 /** Why this server stops leading. After a reconfig or a handover the others also know the next leader. */
 export type Ending =
@@ -50,11 +41,11 @@ export type Ending =
 
 export class Broadcast implements TxnSink, LogSink {
   readonly prepare: PrepareStage;
+  readonly barriers: Barriers;
   readonly #host: RoleHost;
   readonly #table: LearnerTable;
   readonly #log: LogAndSync;
   readonly #proposals: Proposals;
-  readonly #barriers = new Deque<Barrier>();
   /** The zxid at which the epoch began. No txn has it. */
   readonly begin: Zxid;
   #lastProposed: Zxid;
@@ -73,6 +64,7 @@ export class Broadcast implements TxnSink, LogSink {
     this.#host = host;
     this.#table = table;
     this.#proposals = plantedProposals(host, table) ?? new Proposals(host.view);
+    this.barriers = new Barriers(host, table, this);
     this.#log = new LogAndSync(state, host.log, host.prng.fork("log"), this);
     const reconfig = new LeaderReconfigGate(
       host.view,
@@ -95,9 +87,6 @@ export class Broadcast implements TxnSink, LogSink {
   }
   get outstanding(): number {
     return this.#proposals.length;
-  }
-  get pendingSyncs(): number {
-    return this.#barriers.length;
   }
   /** Set once nothing more may be proposed or committed. */
   get ending(): Ending | undefined {
@@ -182,6 +171,7 @@ export class Broadcast implements TxnSink, LogSink {
   /** `id` has disconnected, so its ACKs no longer count: it may truncate those txns when it returns. */
   withdraw(id: number): void {
     this.#proposals.withdraw(id);
+    this.barriers.rounds.withdraw(id);
   }
 
   /** The leader's own ACK. */
@@ -217,9 +207,10 @@ export class Broadcast implements TxnSink, LogSink {
     const { zxid } = request;
     invariant(zxid === this.#lastCommitted + 1, "txns are committed in order");
     invariant(zxid <= this.#lastProposed, "a txn is proposed before it is committed");
+    cx.facts.committed(zxid);
+    this.barriers.beforeApply(cx, zxid);
     this.#lastCommitted = zxid;
     this.#released = true;
-    cx.facts.committed(zxid);
     this.#host.state.stats.quorumAckLatency.add(cx.now - request.receivedAt);
 
     // The client may be answered now: the txn is durable on a quorum, so every later leader has it. Prepare forgets
@@ -230,7 +221,7 @@ export class Broadcast implements TxnSink, LogSink {
     // The learners get the commit before the answer to any sync that waited for it.
     if (request.txn!.type === OpCode.reconfig) this.#activate(cx, proposal);
     else this.#table.commit(cx, zxid, payload);
-    if (this.#barriers.length > 0) this.#answerBarriers(cx);
+    this.barriers.answerDue(cx);
   }
 
   /** Activates the new configuration, here and on every learner that receives the commit. */
@@ -239,6 +230,7 @@ export class Broadcast implements TxnSink, LogSink {
     const designated = this.#designate(config, proposal);
     const changes = this.#host.activateConfig(cx, config, designated);
     this.#proposals.viewActivated();
+    this.barriers.rounds.viewActivated();
     this.#table.commitAndActivate(proposal.request.zxid, proposal.payload, designated);
     if (changes) this.#ending = { kind: "reconfig", designated };
   }
@@ -253,38 +245,6 @@ export class Broadcast implements TxnSink, LogSink {
       if (acks !== undefined) later.push(acks);
     }
     return designatedLeader(myId, view.current, config, set, later);
-  }
-
-  // Syncs
-
-  /** Answers a local client's sync once all earlier proposals are applied. */
-  sync(cx: Context, request: Request): void {
-    if (this.#isAllCommitted()) return this.#host.answerSync(cx, request);
-    this.#barriers.push({ after: this.#lastProposed, request, link: undefined });
-  }
-  /** The same for a client of a learner. SYNC follows the COMMITs on one connection, so the learner applies them first. */
-  syncLearner(cx: Context, link: LearnerLink): void {
-    invariant(link.isLive, "only a synchronized learner forwards a sync");
-    if (this.#isAllCommitted()) return this.#table.sendPacket(cx, link, PacketType.sync, ZXID_ZERO);
-    this.#barriers.push({ after: this.#lastProposed, request: undefined, link });
-  }
-
-  #isAllCommitted(): boolean {
-    const { length } = this.#proposals;
-    invariant(length === this.#lastProposed - this.#lastCommitted, "every proposal is committed or outstanding");
-    return length === 0;
-  }
-
-  /** A learner that has disconnected needs no answer, because it disconnects its own clients too. */
-  #answerBarriers(cx: Context): void {
-    for (;;) {
-      const barrier = this.#barriers.peek();
-      // Barriers are in zxid order, so no later one is due either.
-      if (barrier === undefined || barrier.after > this.#lastCommitted) return;
-      this.#barriers.shift();
-      if (barrier.request !== undefined) this.#host.answerSync(cx, barrier.request);
-      else if (barrier.link!.isLive) this.#table.sendPacket(cx, barrier.link!, PacketType.sync, ZXID_ZERO);
-    }
   }
 
   // Events
@@ -316,21 +276,15 @@ export class Broadcast implements TxnSink, LogSink {
     return this.#proposals.takeAll();
   }
 
-  verify(audit: Audit, connected: readonly number[], { requests }: InFlight): void {
+  verify(audit: Audit, connected: readonly number[], inFlight: InFlight): void {
     const proposed = this.#proposals.verify(audit, connected);
     audit.equal("the leader's last committed zxid", this.#lastCommitted, this.#host.state.tree.lastProcessedZxid);
     audit.equal("the last proposed zxid", this.#lastProposed, this.#lastCommitted + proposed.length);
     audit.holds(!this.#released, "held connections are released in the event of a commit");
     this.prepare.verify(audit, proposed);
     this.#log.verify(audit);
-    for (const request of proposed) requests.push(request);
-    for (const { after, request } of this.#barriers.toArray()) {
-      audit.holds(
-        after > this.#lastCommitted && after <= this.#lastProposed,
-        "a sync waits for an outstanding proposal",
-      );
-      if (request !== undefined) requests.push(request);
-    }
+    for (const request of proposed) inFlight.requests.push(request);
+    this.barriers.verify(audit, connected, inFlight);
   }
 }
 

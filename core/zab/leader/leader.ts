@@ -208,7 +208,7 @@ export class Leader implements Role, LearnerEvents {
   flush(cx: Context): void {
     if (this.#phase === "ended") return;
     // Resumed connections may submit more writes, so they go before the packets are sent.
-    while (this.#broadcast?.takeReleased()) this.#host.released(cx);
+    while (this.#broadcast?.takeReleased() || this.#broadcast?.barriers.confirm(cx)) this.#host.released(cx);
     this.#learners.flush(cx);
 
     const ending = this.#ending ?? this.#broadcast?.ending;
@@ -497,10 +497,13 @@ export class Leader implements Role, LearnerEvents {
     this.#open()?.prepare.prepareCreateSession(cx, request, timeout);
   }
   submitSync(cx: Context, request: Request): void {
-    this.#open()?.sync(cx, request);
+    this.#open()?.barriers.add(cx, { kind: "sync", link: undefined, request });
   }
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
-    answer(cx, this.#host.state.sessions.reopen(session, timeout, LOCAL_OWNER, cx.now));
+    const { sessions, bugs } = this.#host.state;
+    const reopen = (then: Context): void => answer(then, sessions.reopen(session, timeout, LOCAL_OWNER, then.now));
+    if (sessions.isLive(session) || bugs.refusalNotConfirmed) return reopen(cx);
+    this.#open()?.barriers.add(cx, { kind: "revalidation", link: undefined, session, answer: reopen });
   }
   confirmedAt(now: Millis): Millis {
     return (this.#confirmedAt = Math.max(this.#confirmedAt, this.#learners.quorumHeardAt(now)));
@@ -516,7 +519,7 @@ export class Leader implements Role, LearnerEvents {
     return {
       learners: this.#learners.describe(),
       leader: this.#host.myId,
-      pendingSyncs: this.#broadcast?.pendingSyncs ?? 0,
+      pendingSyncs: this.#broadcast?.barriers.pendingSyncs ?? 0,
     };
   }
 

@@ -124,6 +124,7 @@ export class Learners {
     if (link.acknowledged < broadcast.begin) link.acknowledged = broadcast.begin;
     // Its ACKs from before UPTODATE count now (ZOOKEEPER-4685).
     if (!link.observer) broadcast.acknowledgeAll(cx, link.id, link.acknowledged);
+    broadcast.barriers.rounds.ask(cx, link);
   }
 
   /** Extends the timeout of learners that are silent because they wait for the leader's disk or another learner. */

@@ -60,6 +60,9 @@ export class LearnerLink {
   /** Bytes sent since its queue length was last checked. */
   sentSinceCheck = 0;
 
+  /** How many of its REVALIDATEs wait for their answer (barriers.ts). */
+  waitingRevalidations = 0;
+
   heardAt: Millis = 0;
   /** It is dropped if it sends nothing until then. */
   silentUntil: Millis;

@@ -9,6 +9,7 @@ import { Reader } from "../../jute/reader.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import { Request } from "../../pipeline/request.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
+import type { Touch } from "../../protocol/quorum-packets.ts";
 import {
   REQUEST_HEAD_BYTES,
   readRequestHead,
@@ -46,7 +47,7 @@ export class LearnerRequests {
     request.owner = link.owner;
     switch (type) {
       case OpCode.sync:
-        this.#broadcast.syncLearner(cx, link);
+        this.#broadcast.barriers.add(cx, { kind: "sync", link });
         return undefined;
       case OpCode.createSession: {
         const timeout = body.int();
@@ -68,22 +69,40 @@ export class LearnerRequests {
   onRevalidate(cx: Context, link: LearnerLink): string | undefined {
     const asked = readRevalidate(link.stream.data);
     if (asked === undefined) return invalid(cx, "message", "its REVALIDATE packet cannot be decoded");
-    const { id, timeout } = asked;
+    const { sessions, bugs } = this.#state;
+    const answer = (then: Context): void => this.#reopen(then, link, asked);
+    if ((sessions.isLive(asked.id) && !mustAwaitEarlierAnswers(link)) || bugs.refusalNotConfirmed) {
+      answer(cx);
+    } else {
+      // A live session must not expire while it waits.
+      sessions.touchFromLearner(asked.id, asked.timeout, cx.now);
+      this.#broadcast.barriers.add(cx, { kind: "revalidation", link, session: asked.id, answer });
+    }
+    return undefined;
+  }
+
+  /** A session that was unknown when the learner asked may be valid by now, if it was local to another server. */
+  #reopen(cx: Context, link: LearnerLink, { id, timeout }: Touch): void {
     const valid = this.#state.sessions.reopen(id, Math.max(0, timeout), link.owner, cx.now);
     const w = this.#table.packet();
     this.#state.stats.count("revalidate_count");
     writeRevalidateReply(w, id, valid);
     this.#table.send(cx, link, w);
-    return undefined;
   }
 
   onPing(cx: Context, link: LearnerLink): string | undefined {
     const touches = readTouches(link.stream.data);
     if (touches === undefined) return invalid(cx, "message", "its list of sessions is malformed");
+    this.#broadcast.barriers.rounds.onAnswer(link, link.stream.zxid);
     const { sessions, bugs } = this.#state;
     if (bugs.touchesIgnored) return undefined;
     const share = bugs.sessionExpiresEarly ? 0.5 : 1;
     for (const { id, timeout } of touches) sessions.touchFromLearner(id, timeout * share, cx.now);
     return undefined;
   }
+}
+
+/** Apache's follower may relay the REVALIDATEs of observers, and loses an answer that is out of order (ObserverMaster). */
+function mustAwaitEarlierAnswers({ isVivarium, observer, waitingRevalidations }: LearnerLink): boolean {
+  return !isVivarium && !observer && waitingRevalidations > 0;
 }

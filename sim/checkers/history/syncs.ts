@@ -1,9 +1,4 @@
-/**
- * Checks that a sync covers every write acknowledged before it was sent, listed in `call.known` (invariant C6). A
- * leader that does not know it was deposed may miss only its successors' commits (ZOOKEEPER-1675).
- */
-import type { Zxid } from "../../../core/base/zxid.ts";
-import { epochOf } from "../../../core/base/zxid.ts";
+/** Checks that a sync covers every write acknowledged before it was sent, listed in `call.known` (invariant C6). */
 import { Code } from "../../../core/protocol/codes.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Count } from "./txns.ts";
@@ -21,7 +16,7 @@ export function checkSyncs(
     if (call.request.op !== "sync" || call.answered === Infinity || call.err !== Code.OK) continue;
     if (call.known.length > 0) count("C6");
     for (const known of call.known) {
-      if (epochOf(known as Zxid) > call.epoch || known <= call.zxid || isNoWrite(known)) continue;
+      if (known <= call.zxid || isNoWrite(known)) continue;
       const what = finding`${{ request: call, as: call.client }} was synced by ${{ host: call.server }} to ${{ zxid: call.zxid }} in epoch ${call.epoch}`;
       report("C6", finding`${what}; ${{ zxid: known }} had been acknowledged before`, call.answered);
     }

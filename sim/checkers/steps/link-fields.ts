@@ -25,6 +25,8 @@ export class LinkFields {
   #acknowledged = 0;
   /** At the last ping: its zxid, and how far the leader had committed. */
   #ping = { zxid: -1, committed: 0 };
+  /** Of the last ping that confirms requests. */
+  #token = 0;
   /** When the learner answered a ping: the last time, and the time before. */
   #reports: readonly [last: Micros, before: Micros] = [-1, -1];
   /** Forwarded writes that are not proposed, and syncs that are not answered. A sync is due before the txn `dueBy`. */
@@ -67,7 +69,8 @@ export class LinkFields {
         return isAsked ? undefined : "REVALIDATE has the session and the timeout of a client's handshake";
       }
       case PacketType.ping:
-        if (zxid > this.#ping.zxid) return "the answer to a ping repeats its zxid";
+        if (zxid > (packets.isRoundToken(zxid) ? this.#token : this.#ping.zxid))
+          return "the answer to a ping repeats its zxid";
         return data === null ? undefined : (this.#wrongTouches(data) ?? this.#wrongConfig());
       default:
         return undefined;
@@ -107,12 +110,20 @@ export class LinkFields {
           : "a leader takes a learner's requests in order";
       case PacketType.revalidate: {
         const { session, valid } = packets.readRevalidateReply(data)!;
-        if (session !== this.#revalidating.shift()) return "a leader answers each REVALIDATE, in order";
+        // Only a refusal waits, so a valid session may overtake others.
+        const at = this.#revalidating.indexOf(session);
+        if (at < 0 || (at > 0 && !valid)) return "a leader answers each REVALIDATE once, and refuses in order";
+        this.#revalidating.splice(at, 1);
         for (const one of this.#sessions.contacts.of(link.learner.name))
           one.isValidated ||= valid && one.session === session;
         return valid && this.#closed.has(session) ? "a session is not valid once its end is proposed" : undefined;
       }
       case PacketType.ping: {
+        if (packets.isRoundToken(zxid) && hasSent(link, "COMMIT-LD")) {
+          const isNew = zxid > this.#token && !this.#isObserver;
+          this.#token = zxid;
+          return isNew ? undefined : "a round of pings asks each follower once, with a new token";
+        }
         const isBehind = link.committed < this.#ping.committed;
         this.#ping = { zxid, committed: term.committed };
         if (isBehind) return "a leader sends every commit to each learner after NEWLEADER";

@@ -3,6 +3,7 @@ import { counterOf } from "../../../core/base/zxid.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import {
+  isRoundToken,
   packetName,
   PacketType,
   readActivate,
@@ -19,6 +20,7 @@ import { QuorumDecoder } from "../../wire/peer-decoders.ts";
 import { formatPacket } from "../../wire/quorum-packet-format.ts";
 import type { TappedEnd } from "../../wire/tap.ts";
 import { isInitiator } from "../../wire/tap.ts";
+import { ConfirmationSteps } from "./confirmation-steps.ts";
 import { electionSteps } from "./election-steps.ts";
 import type { Packet } from "./link-fields.ts";
 import { LinkFields } from "./link-fields.ts";
@@ -36,12 +38,14 @@ export class PeerSteps {
   readonly #links = new WeakMap<TappedEnd, LinkFields>();
   readonly #sessions: SessionSteps;
   readonly #obligations: Obligations;
+  readonly #confirmations: ConfirmationSteps;
 
   constructor(steps: ZabSteps, sessions: SessionSteps) {
     this.#sessions = sessions;
     sessions.seesLinks = () => !steps.isOff;
     this.#steps = steps;
     this.#obligations = new Obligations(steps);
+    this.#confirmations = new ConfirmationSteps(steps);
   }
 
   get isOff(): boolean {
@@ -73,6 +77,9 @@ export class PeerSteps {
       if (one.type === PacketType.ack) connection?.acks.push([one.zxid, sent]);
       const rule = isLearner ? fields?.fromLearner(one) : fields?.fromLeader(one);
       if (rule !== undefined) this.#steps.wrongField(server.name, formatSend(to, one), rule);
+      if (fields === undefined) return;
+      if (isLearner) this.#confirmations.fromLearner(fields.link, one);
+      else this.#confirmations.fromLeader(fields.link, one, () => [formatSend(to, one)]);
     };
     const decoder = new QuorumDecoder({ packet });
     return {
@@ -171,8 +178,8 @@ export class PeerSteps {
       case PacketType.handOver:
         return take(designate, { link, successor: steps.nameOf(zxid, leader.name) });
       case PacketType.ping:
-        // One without a zxid only shows progress during a synchronization.
-        return zxid < 0 ? undefined : this.#obligations.onPing(link.term);
+        // One without a zxid only shows progress during a synchronization. One with a token is not periodic.
+        return zxid < 0 || isRoundToken(zxid) ? undefined : this.#obligations.onPing(link.term);
       case PacketType.sync:
         return take(answerSync, { link });
       default:

@@ -2,6 +2,7 @@
 import { majorityOf } from "../../../sim/ensemble/electorate.ts";
 import type { Action, Guard } from "../../../sim/spec/action.ts";
 import * as broadcast from "../../../sim/spec/broadcast.ts";
+import * as confirmation from "../../../sim/spec/confirmation.ts";
 import * as discovery from "../../../sim/spec/discovery.ts";
 import { contains, zxidOf } from "../../../sim/spec/histories.ts";
 import type { Link, Server, State, Term } from "../../../sim/spec/state.ts";
@@ -34,7 +35,9 @@ export interface Move {
 }
 export type AnyGuard = Guard<Args, State>;
 
-export const ACTIONS: readonly Action<Args, State>[] = [discovery, sync, broadcast, storage].flatMap(Object.values);
+export const ACTIONS: readonly Action<Args, State>[] = [discovery, sync, broadcast, confirmation, storage].flatMap(
+  Object.values,
+);
 
 /** The model has no election, so any server may lead at any time. A second use of an epoch is checked as a guarantee. */
 const IGNORED: ReadonlySet<AnyGuard> = new Set(
@@ -111,6 +114,9 @@ export function enabledMoves(state: State, bounds: Bounds, budget: Budget, dropp
         offer(broadcast.propose, { server, term, zxid, members: majorityOf(voters.split("")) }, "reconfigs");
       if (term.committed < term.history)
         offer(broadcast.commit, { server, term, zxid: Math.max(term.first, term.committed + 1) });
+      // Only a request that follows a later epoch can get a stale answer, so no other is explored.
+      if (term.requests > 0) offer(confirmation.answer, { server, term, request: 1 });
+      else if (isDeposed(state, term)) offer(confirmation.ask, { server, term });
     }
     if (link === undefined) continue;
 
@@ -124,6 +130,9 @@ export function enabledMoves(state: State, bounds: Bounds, budget: Budget, dropp
       offer(broadcast.accept, { link, zxid });
       if (zxid > Math.max(link.required, link.term.acks.get(server.name) ?? 0)) offer(broadcast.ack, { link, zxid });
     }
+
+    if (hasSent(link, "ACK-LD") && link.term.requests > 0 && !link.term.confirmations.has(server.name))
+      offer(confirmation.confirm, { link });
 
     // The leader's end.
     const led = state.servers.get(link.term.leader)!.term;
@@ -143,9 +152,14 @@ export function enabledMoves(state: State, bounds: Bounds, budget: Budget, dropp
   return moves;
 }
 
+function isDeposed({ epochs }: State, { epoch, phase }: Term): boolean {
+  return phase === "broadcast" && [...epochs.values()].some((one) => one.phase === "broadcast" && one.epoch > epoch);
+}
+
 /** The first guarantee that does not hold in `state`, which `move` has led to. */
 export function brokenGuarantee(state: State, { action, args: { server, term } }: Move): string | undefined {
   if (action === discovery.select && state.epochs.get(term!.epoch) !== term) return "an epoch has one leader";
+  if (action === confirmation.answer) return "a leader answers no request that follows a later epoch";
   const established = [...state.epochs.values()].filter(({ phase }) => phase === "broadcast");
   const committed = Math.max(0, ...established.map((one) => one.committed));
   for (const one of established) {

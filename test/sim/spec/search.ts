@@ -14,7 +14,18 @@ export interface Result {
 }
 
 /** These only enable other steps, so taking them at once loses no behaviour. */
-const EAGER = ["NewEpoch", "NewLeader", "SendProposal", "SendCommit", "AckLD", "Ack", "Establish", "CommitLD"];
+const EAGER = [
+  "NewEpoch",
+  "NewLeader",
+  "SendProposal",
+  "SendCommit",
+  "AckLD",
+  "Ack",
+  "Establish",
+  "CommitLD",
+  "Ask",
+  "Confirm",
+];
 
 /** Leaves out the moves that only reorder independent steps, or that differ only in the name of an unused server. */
 function reduced(moves: readonly Move[], { servers }: State, { configs }: Bounds, dropped?: AnyGuard): readonly Move[] {
@@ -56,7 +67,8 @@ export function exhaust(
       path.push(move);
       const size = seen.size;
       const isNew = next !== state && seen.add(keyOf(next, left)).size > size;
-      const broken = isNew || ["Serve", "Select"].includes(move.action.name) ? brokenGuarantee(next, move) : undefined;
+      const broken =
+        isNew || ["Serve", "Select", "Answer"].includes(move.action.name) ? brokenGuarantee(next, move) : undefined;
       const found = broken ?? (isNew ? visit(next, left) : undefined);
       if (found !== undefined) return found;
       path.pop();
@@ -113,7 +125,13 @@ function isBusy({ term, link }: Server, { servers, epochs }: State): boolean {
 function copyOf(state: State, { action, args, costs }: Move): [State, Move] {
   const terms = new Map<Term, Term>();
   const termOf = (term: Term): Term => {
-    if (!terms.has(term)) terms.set(term, { ...term, promises: new Map(term.promises), acks: new Map(term.acks) });
+    if (!terms.has(term))
+      terms.set(term, {
+        ...term,
+        promises: new Map(term.promises),
+        acks: new Map(term.acks),
+        confirmations: new Map(term.confirmations),
+      });
     return terms.get(term)!;
   };
   const servers = new Map<string, Server>();
@@ -181,6 +199,7 @@ function keyOf(state: State, budget: Budget): string {
       config(term.config),
     );
     codes.push(txn(term.base), txn(term.first), txn(term.initial), txn(term.history), txn(term.committed));
+    codes.push(term.requests, ...[...term.confirmations.keys()].sort().map((name) => name.charCodeAt(0)), 251);
     if (isLive && term.phase === "discovery") codes.push(term.acceptedEpoch, term.currentEpoch);
     for (const name of isLive ? state.servers.keys() : [])
       codes.push(term.phase === "discovery" ? Number(term.promises.get(name) ?? 2) : txn(term.acks.get(name)));

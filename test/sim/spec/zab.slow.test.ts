@@ -19,6 +19,7 @@ const { ACTIONS, exhaust, SEARCHES, walk, WALKS }: typeof Model = await import(
 const WALKS_EACH = 300 * Number(process.env["CI_SCALE"] ?? 1);
 /** These change no variable that a guarantee depends on, and have no necessary guard. Reconfigure is a part of Propose. */
 const NOT_EXPLORED = ["Activate", "AnswerSync", "Deliver", "EndSnap", "Forward", "LoadConfig", "Reconfigure"];
+const NEED_TWO_LEADERS = ["Ask", "Confirm", "Answer"];
 
 /** The search that shows why a guard is needed, by a part of its rule. */
 const SHOWN_BY: Record<keyof typeof SEARCHES, readonly string[]> = {
@@ -44,7 +45,7 @@ const SHOWN_BY: Record<keyof typeof SEARCHES, readonly string[]> = {
     "a learner has COMMIT-LD",
     "was synchronized with",
   ],
-  "failover after a commit": ["the epoch's initial history is durable"],
+  "failover after a commit": ["the epoch's initial history is durable", "has confirmed the leader"],
   "failover before a commit": [
     "is a prefix of the leader's",
     "a quorum has acknowledged NEWLEADER",
@@ -89,7 +90,7 @@ test("the guarantees hold in every state of a search that leaves out no order of
     ACTIONS.map(({ name }) => name)
       .filter((name) => !actions.has(name))
       .sort(),
-  ).toEqual(NOT_EXPLORED);
+  ).toEqual([...NOT_EXPLORED, ...NEED_TWO_LEADERS].sort());
 });
 
 test.each(Object.entries(WALKS))("the guarantees hold along random paths with larger bounds: %s", (_, bounds) => {
