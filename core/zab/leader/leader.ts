@@ -32,6 +32,7 @@ import type { StateSummary } from "./discovery.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import { Learners } from "./learner-handler.ts";
 import type { LearnerEvents } from "./learner-handler.ts";
+import { revalidationWaits } from "./revalidation.ts";
 import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
 import { QUORUM_LOST } from "../role.ts";
 import type { Audit } from "../../verify.ts";
@@ -500,9 +501,9 @@ export class Leader implements Role, LearnerEvents {
     this.#open()?.barriers.add(cx, { kind: "sync", link: undefined, request });
   }
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
-    const { sessions, bugs } = this.#host.state;
+    const { sessions } = this.#host.state;
     const reopen = (then: Context): void => answer(then, sessions.reopen(session, timeout, LOCAL_OWNER, then.now));
-    if (sessions.isLive(session) || bugs.refusalNotConfirmed) return reopen(cx);
+    if (!revalidationWaits(this.#host.state, session)) return reopen(cx);
     this.#open()?.barriers.add(cx, { kind: "revalidation", link: undefined, session, answer: reopen });
   }
   confirmedAt(now: Millis): Millis {

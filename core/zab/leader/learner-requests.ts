@@ -20,6 +20,7 @@ import {
 import type { Broadcast } from "./broadcast.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import type { LearnerTable } from "./learner-table.ts";
+import { revalidationWaits } from "./revalidation.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -69,15 +70,12 @@ export class LearnerRequests {
   onRevalidate(cx: Context, link: LearnerLink): string | undefined {
     const asked = readRevalidate(link.stream.data);
     if (asked === undefined) return invalid(cx, "message", "its REVALIDATE packet cannot be decoded");
-    const { sessions, bugs } = this.#state;
     const answer = (then: Context): void => this.#reopen(then, link, asked);
-    if ((sessions.isLive(asked.id) && !mustAwaitEarlierAnswers(link)) || bugs.refusalNotConfirmed) {
-      answer(cx);
-    } else {
-      // A live session must not expire while it waits.
-      sessions.touchFromLearner(asked.id, asked.timeout, cx.now);
+    if (revalidationWaits(this.#state, asked.id, link)) {
+      // A live session is renewed before it waits behind another.
+      this.#state.sessions.touchFromLearner(asked.id, asked.timeout, cx.now);
       this.#broadcast.barriers.add(cx, { kind: "revalidation", link, session: asked.id, answer });
-    }
+    } else answer(cx);
     return undefined;
   }
 
@@ -100,9 +98,4 @@ export class LearnerRequests {
     for (const { id, timeout } of touches) sessions.touchFromLearner(id, timeout * share, cx.now);
     return undefined;
   }
-}
-
-/** Apache's follower may relay the REVALIDATEs of observers, and loses an answer that is out of order (ObserverMaster). */
-function mustAwaitEarlierAnswers({ isVivarium, observer, waitingRevalidations }: LearnerLink): boolean {
-  return !isVivarium && !observer && waitingRevalidations > 0;
 }

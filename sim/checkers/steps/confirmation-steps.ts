@@ -50,7 +50,12 @@ export class ConfirmationSteps {
     if (reply === undefined) return undefined;
     const requests = this.#waiting.of(link).of(reply.session);
     const request = requests.shift();
-    return reply.valid ? undefined : request;
+    return reply.valid || this.#hasOnlyLocalSessions(link) ? undefined : request;
+  }
+
+  #hasOnlyLocalSessions({ term }: Link): boolean {
+    const settings = this.#steps.setup.peerOf(term.leader)?.ensemble;
+    return settings?.localSessionsEnabled === true && !settings.localSessionsUpgradingEnabled;
   }
 }
 
