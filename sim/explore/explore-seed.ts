@@ -15,6 +15,7 @@ import { drawBusy } from "./draw-busy.ts";
 import { drawConformance } from "./draw-conformance.ts";
 import { drawDeadSession } from "./draw-dead-session.ts";
 import { drawDense, drawStandaloneDense } from "./draw-dense.ts";
+import { drawDeposedLeader } from "./draw-deposed-leader.ts";
 import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
@@ -67,6 +68,8 @@ const REMOVALS_ONE_IN = 8;
 const PROFILES: Readonly<Partial<Record<number, Profile>>> = { 0: "storage", 6: "production", 8: "storage" };
 const PROFILES_EVERY = 11;
 const BUSY_EVERY = 19;
+/** One seed in this many ends with a run in which a deposed leader has clients. */
+const DEPOSED_ONE_IN = 4;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
 /** Where a seed is one run, the probes have the seeds from this one on. */
@@ -129,6 +132,12 @@ export function drawProfiled(seed: number, choices: Choices): Scenario | undefin
   const drawn = standalone ? drawStandalone(seed, options, profile) : drawScenario(seed, options, profile);
   const mayRemove = choices.only?.includes("removeFiles") ?? true;
   return mayRemove && prng.chance(1, 5) ? withRemovals(drawn, prng, choices.only) : drawn;
+}
+
+function drawDeposed(seed: number, { servers, standalone, planner, ...rest }: Choices): Scenario | undefined {
+  const prng = new Prng(seed).fork("has a deposed leader");
+  if (standalone === true || planner === false || !prng.chance(1, DEPOSED_ONE_IN)) return undefined;
+  return drawDeposedLeader(seed, { ...rest, ...drawServers(prng, servers) });
 }
 
 function hasDefaults({ servers, only, config, ensemble }: Choices): boolean {
@@ -197,6 +206,8 @@ export function exploreSeed(
       search.runAlone({ ...drawWithRemovals(seed, choices), failFast: true });
     const profiled = choices.planner === false || search.hasFailed ? undefined : drawProfiled(seed, choices);
     if (profiled !== undefined) search.runAlone({ ...profiled, failFast: true });
+    const deposed = search.hasFailed ? undefined : drawDeposed(seed, choices);
+    if (deposed !== undefined) search.runAlone({ ...deposed, failFast: true });
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =
