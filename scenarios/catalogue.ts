@@ -12,6 +12,7 @@
  * A {@link NamedScenario} is a scenario with its expected results. See docs/simulator/scenarios.md.
  */
 import { DEAD_SESSIONS } from "./dead-sessions.ts";
+import { DEPOSED_LEADERS } from "./deposed-leaders.ts";
 import { DISKS } from "./disks.ts";
 import { ELECTIONS } from "./elections.ts";
 import { EPOCHS } from "./epochs.ts";
@@ -52,7 +53,7 @@ export const THEMES: readonly Theme[] = [
   { title: "Restores", stories: RESTORES },
   { title: "Sessions", stories: [...SESSIONS, ...DEAD_SESSIONS] },
   { title: "Operators' procedures", stories: PROCEDURES },
-  { title: "Reads, watches and ordering", stories: READS },
+  { title: "Reads, watches and ordering", stories: [...READS, ...DEPOSED_LEADERS] },
   { title: "Observers, clocks and networks", stories: ENVIRONMENT },
 ];
 /** Every scenario of the catalogue. */

@@ -8,6 +8,7 @@ import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/en
 import { until } from "../support/until.ts";
 import { RawClient } from "./support/raw-client.ts";
 import type { ServerKind } from "./support/servers.ts";
+import { expectSyncsAndRefusals } from "./support/syncs.ts";
 import { fullOnly, fullTest, sample } from "../support/size.ts";
 
 const V: ServerKind = "vivarium";
@@ -238,6 +239,21 @@ test.each([
   await after.closeSession();
   await sameTrees();
 });
+
+test.each([
+  { kinds: [A, A, V] as const, leads: V },
+  { kinds: [V, V, A] as const, leads: A },
+  ...fullOnly({ kinds: [A, A, A, V, V], leads: V }),
+])(
+  "each member of $kinds syncs, and refuses a closed session, under $leads",
+  { timeout: 120_000 },
+  async ({ kinds, leads }) => {
+    const { members } = await start(kinds, { first: kinds.length });
+    expect((await ensemble!.awaitLeader(TIMEOUT)).kind).toBe(leads);
+    await expectSyncsAndRefusals(members);
+    expect(ensemble!.alarms()).toEqual([]);
+  },
+);
 
 // With an Apache leader or follower, the late write often wins; roaming-session.ts excuses that.
 test("an unanswered write does not follow a later one, if its session returns to a stalled follower", async () => {

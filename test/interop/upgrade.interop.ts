@@ -10,6 +10,7 @@ import { addAdminServers } from "./support/admin.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
 import { buildRelease } from "./support/release.ts";
+import { expectSyncsAndRefusals } from "./support/syncs.ts";
 import { fullTest, sample } from "../support/size.ts";
 
 /** The newest first, by their names in test/compat. */
@@ -71,6 +72,17 @@ test.each(RELEASES)(
     expect(ensemble.alarms()).toEqual([]);
   },
 );
+
+test.each(RELEASES)("followers that run %s confirm this release's leader", async (release) => {
+  const ensemble = await Ensemble.prepare({ kinds: ["vivarium", "vivarium", "vivarium"], config: QUICK });
+  onTestFinished(() => ensemble.close());
+  const [, follower, leader] = ensemble.members;
+  follower.launch("vivarium", built.get(release));
+  leader.launch("vivarium", COMMAND);
+  await ensemble.awaitServing(60_000, [follower, leader]);
+  expect(await leader.mode()).toBe("leader");
+  await expectSyncsAndRefusals([follower, leader]);
+});
 
 fullTest("a restore is refused until the last voter is upgraded, and earlier releases open its result", async () => {
   const ensemble = await Ensemble.prepare({ kinds: ["vivarium", "vivarium", "vivarium"], config: QUICK });

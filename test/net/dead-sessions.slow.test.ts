@@ -1,46 +1,14 @@
 /** On real sockets, a client is disconnected although its server could go on sending in a session that may have expired. */
 import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../../net/client.ts";
-import { FaultProxy } from "../../real/proxy/fault-proxy.ts";
-import { freePort } from "../../real/servers/free-port.ts";
 import { until } from "../support/until.ts";
 import { modeOf } from "../../real/servers/four-letter-word.ts";
-import { leaderFirst, Site } from "./site.ts";
+import type { Members } from "./proxied-members.ts";
+import { IDS, startMembers } from "./proxied-members.ts";
 import { fullTest } from "../support/size.ts";
 
-const IDS = [1, 2, 3];
 const EVENTS = 400;
 const CLIENT = { sessionTimeout: 30_000, reconnectDelayMax: 50 };
-
-interface Members {
-  /** Proxies the traffic between members. */
-  readonly proxy: FaultProxy;
-  /** A follower, and its id. */
-  readonly own: Site;
-  readonly id: number;
-  /** One of the other two. */
-  readonly other: Site;
-}
-
-async function startMembers(...lines: readonly string[]): Promise<Members> {
-  const proxy = new FaultProxy();
-  onTestFinished(() => proxy.close());
-  const sites: Site[] = [];
-  const ports = [];
-  for (const id of IDS) ports.push({ id, quorum: await freePort(), election: await freePort() });
-  for (const id of IDS) {
-    const members = [];
-    for (const to of ports) {
-      const reach = (port: "quorum" | "election"): Promise<number> | number =>
-        to.id === id ? to[port] : proxy.open({ from: `server${id}`, to: `server${to.id}`, port, target: to[port] });
-      members.push(`server.${to.id}=127.0.0.1:${await reach("quorum")}:${await reach("election")}`);
-    }
-    const common = ["tickTime=200", "initLimit=50", "maxSessionTimeout=60000", "forceSync=no"];
-    sites.push(await new Site(...common, ...members, ...lines).withId(id).start());
-  }
-  const own = (await leaderFirst(sites))[1]!;
-  return { proxy, own, id: sites.indexOf(own) + 1, other: sites.find((site) => site !== own)! };
-}
 
 function isolate({ proxy, id }: Members, how: "reset" | "silent"): void {
   for (const other of IDS.filter((one) => one !== id)) {

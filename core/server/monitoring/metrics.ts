@@ -139,7 +139,11 @@ export const METRICS: readonly Metric[] = [
     ({ id, observer, synced }, { view }) => synced && !observer && !view!.current.isVoter(id),
   ),
   learners("synced_observers", "observers in sync", ({ observer, synced }) => synced && observer),
-  leaderGauge("pending_syncs", "sync requests that wait for a commit", (_, { role }) => role?.pendingSyncs ?? 0),
+  leaderGauge(
+    "pending_syncs",
+    "sync requests that wait for a commit or a quorum",
+    (_, { role }) => role?.pendingSyncs ?? 0,
+  ),
   leaderGauge(
     "leader_uptime",
     "time as leader, ms",

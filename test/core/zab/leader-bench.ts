@@ -47,6 +47,8 @@ export interface BenchOptions {
   /** Ids of voters; the leader's is 3. */
   readonly voters?: readonly number[];
   readonly observers?: readonly number[];
+  /** Further lines of the configuration, such as groups and weights. */
+  readonly lines?: readonly string[];
   /** `epoch:counter` of every txn the leader begins with; see {@link z}. */
   readonly history?: readonly Zxid[];
   /** Both epochs at the beginning; the history's by default. */
@@ -80,6 +82,7 @@ export class LeaderBench extends RoleBench {
     const lines = [
       ...voters.map((id) => `server.${id}=10.0.0.${id}:2888:3888:participant;0.0.0.0:2181`),
       ...observers.map((id) => `server.${id}=10.0.0.${id}:2888:3888:observer;0.0.0.0:2181`),
+      ...(options.lines ?? []),
     ];
     const text = lines.join("\n");
     const members = configFrom(`${text}\nversion=0`);

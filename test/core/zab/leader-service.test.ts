@@ -148,9 +148,11 @@ describe("sync", () => {
     bench.diskHeld = true;
     const early = Request.internal(OpCode.sync, 0);
     bench.happen((cx) => bench.leader.submitSync(cx, early));
+    one.say((w) => writePingReply(w, z("0:1"), []));
     bench.create("/a");
     const late = Request.internal(OpCode.sync, 0);
     bench.happen((cx) => bench.leader.submitSync(cx, late));
+    one.say((w) => writePingReply(w, z("0:2"), []));
     expect([bench.synced, bench.leader.describe().pendingSyncs]).toEqual([[early], 1]);
     one.ack(z("1:1"));
     two.ack(z("1:1"));

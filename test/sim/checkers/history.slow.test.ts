@@ -45,7 +45,7 @@ test("the reference model agrees with the server on invalid paths and reserved n
   expect(violationOf(acts)).toBeUndefined();
 });
 
-test("it is no violation if a deposed leader's sync misses its successor's writes, even when delayed (C6)", () => {
+test("it is a violation if a deposed leader's sync misses its successor's writes, even when delayed (C6)", () => {
   const others = ["server1", "server2"];
   const found = runScenario(
     scenario({
@@ -73,9 +73,9 @@ test("it is no violation if a deposed leader's sync misses its successor's write
       ],
       calmAt: 4000,
     }),
+    { mutants: new Set(["sync-not-confirmed"]) },
   );
-  expect(found.violation).toBeUndefined();
-  expect(found.premises.get("C6")).toBeGreaterThan(0);
+  expect(found.violation?.invariant).toBe("C6");
 });
 
 test("the check for stale reads covers every type of read (C8)", () => {

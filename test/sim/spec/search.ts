@@ -62,7 +62,7 @@ export function exhaust(
     for (const enabled of [...serving, ...(isReduced ? reduced(others, state, bounds, dropped) : others)]) {
       const [next, move] = enabled.action === serve ? [state, enabled] : copyOf(state, enabled);
       const left = move.costs === undefined ? budget : { ...budget, [move.costs]: budget[move.costs] - 1 };
-      move.action.effect!(move.args, next);
+      move.action.effect?.(move.args, next);
       actions.add(move.action.name);
       path.push(move);
       const size = seen.size;
@@ -104,7 +104,7 @@ export function walk(bounds: Bounds, seed: number): Result {
     let roll = prng.below(chances.reduce((sum, one) => sum + one));
     const move = moves.find((_, i) => (roll -= chances[i]!) < 0)!;
     if (move.costs !== undefined) budget[move.costs]--;
-    move.action.effect!(move.args, state);
+    move.action.effect?.(move.args, state);
     path.push(move);
     broken = brokenGuarantee(state, move);
   }
