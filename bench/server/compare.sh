@@ -126,9 +126,11 @@ put() {   # workload side rep key value
 load() {   # workload side rep seconds warm; rep 0 is not recorded
   local w=$1 s=$2 rep=$3 rc key val ticks times="--seconds $4 --warmup $5"
   [ "$W_KIND" != memory ] || times=
+  local targets=${hosts[$s]}
+  if [ -n "$W_ROLE" ] && [ "$n" -gt 1 ]; then targets=$(side "$s" "$W_ROLE") || die "side $s: $w needs the address of a $W_ROLE"; fi
   ticks=$(ticks_of "$s")
   # shellcheck disable=SC2086
-  timeout $((${4%.*} + ${5%.*} + 400)) "$zkload" --hosts "${hosts[$s]}" --pids "${pids[$s]}" --kv \
+  timeout $((${4%.*} + ${5%.*} + 400)) "$zkload" --hosts "$targets" --pids "${pids[$s]}" --kv \
     ${tls:+--tls "$BENCH_TLS"} $W_ARGS $extra $times > "$scratch/kv" 2> "$scratch/err"
   rc=$?
   # A cold server may answer nothing in one window.

@@ -143,6 +143,18 @@ verb_connect_string() {
   ! grep -qs ^secureClientPort= "$dir/1/zoo.cfg" || port=secure_port
   for i in $(members); do echo "127.0.0.1:$($port "$i")"; done | paste -sd,
 }
+address_of_role() {
+  local i
+  need_started
+  for i in $(members); do
+    [ "$(mode_of "$i")" = "$1" ] || continue
+    verb_connect_string | cut -d, -f"$i"
+    return
+  done
+  die "no server is a $1"
+}
+verb_leader() { address_of_role leader; }
+verb_follower() { address_of_role follower; }
 verb_pids() { need_started; for i in $(members); do live_pid "$i"; done | paste -sd' '; }
 verb_stop_member() { need_member; stop_member "$member"; }
 verb_start_member() { need_member; launch "$member"; wait_serving "$member"; }

@@ -1,9 +1,10 @@
 # The standard workloads (sourced by compare.sh; docs/internals/benchmarks.md describes them).
 # workload NAME sets W_DESC, W_ARGS (zkload options), W_KIND (load|memory),
 # W_UNIT, W_WARM_MAX (seconds; empty: as -W says) and W_HEAP (heap for servers that take one, in MB; empty: default).
+# W_ROLE (leader|follower) puts all sessions on one server with that role; empty: they are spread over all servers.
 
 STANDARD_WORKLOADS="W1 W2 W3 W4 W5 W6 W7 W8"
-EXTRA_WORKLOADS="X1 X2 X3 X4 X5 X6 X7 X8 X9"
+EXTRA_WORKLOADS="X1 X2 X3 X4 X5 X6 X7 X8 X9 X10 X11 X12"
 
 # Apache ZooKeeper 3.6 to 3.8.0 can leave a request in a server of an ensemble
 # until the next request to that server arrives (ZOOKEEPER-4537). A read every
@@ -11,7 +12,7 @@ EXTRA_WORKLOADS="X1 X2 X3 X4 X5 X6 X7 X8 X9"
 POKE="--poke 20"
 
 workload() {
-  W_KIND=load W_UNIT=ops W_HEAP= W_WARM_MAX=
+  W_KIND=load W_UNIT=ops W_HEAP= W_WARM_MAX= W_ROLE=
   case $1 in
     W1) W_DESC="read 100 B, 1 session, depth 1"
         W_ARGS="--sessions 1 --depth 1 --value 100 --nodes 1000 --mix read=100" ;;
@@ -52,6 +53,13 @@ workload() {
         W_ARGS="--sessions 6 --depth 4 --value 0 --nodes 5000 --mix children=100" ;;
     X9) W_DESC="write 16 B to 400 KiB, 6 sessions, depth 4"
         W_ARGS="--sessions 6 --depth 4 --value-min 16 --value 409600 --nodes 50 --mix write=100 $POKE" W_WARM_MAX=30 ;;
+    X10) W_DESC="sync, then read 100 B, at the leader, 1 session, depth 1"
+        W_ARGS="--sessions 1 --depth 1 --value 100 --nodes 1000 --mix syncread=100 $POKE" W_ROLE=leader ;;
+    X11) W_DESC="sync, then read 100 B, at a follower, 1 session, depth 1"
+        W_ARGS="--sessions 1 --depth 1 --value 100 --nodes 1000 --mix syncread=100 $POKE" W_ROLE=follower ;;
+    # 32 pairs are the 64 requests of W2.
+    X12) W_DESC="sync, then read 1 KiB, 16 sessions, depth 32"
+        W_ARGS="--sessions 16 --depth 32 --value 1024 --nodes 1000 --mix syncread=100 $POKE" ;;
     *) return 1 ;;
   esac
 }

@@ -134,13 +134,13 @@ static double h_quantile(const hist_t *h, double q)
 /* --------------------------------------------------------------- kinds -- */
 
 enum {
-    K_READ, K_EXISTS, K_CHILDREN, K_WRITE, K_CREATE, K_DELETE, K_SYNC, K_MULTI,
+    K_READ, K_EXISTS, K_CHILDREN, K_WRITE, K_CREATE, K_DELETE, K_SYNC, K_SYNCREAD, K_MULTI,
     K_NOTIFY, K_REARM, K_CONNECT, K_CLOSE, K_PRELOAD, K_ACQUIRE, K_COUNT,
     /* not measured */
-    A_CALL = 64, A_BULK, A_RM, A_FINAL, A_FINALSYNC, A_POKE, A_LOCK
+    A_CALL = 64, A_BULK, A_RM, A_FINAL, A_FINALSYNC, A_POKE, A_LOCK, A_READSYNC
 };
 static const char *const kind_name[K_COUNT] = {
-    "read", "exists", "children", "write", "create", "delete", "sync", "multi",
+    "read", "exists", "children", "write", "create", "delete", "sync", "syncread", "multi",
     "notify", "rearm", "connect", "close", "preload", "acquire"
 };
 static hist_t kinds[K_COUNT];
@@ -182,6 +182,7 @@ typedef struct conn {
     u8 *part; size_t part_len, part_cap;
     u8 *out; size_t out_off, out_len, out_cap;
     pend_t *ring; u32 head, cnt, cap;
+    u32 read_syncs;       /* of cnt, the syncs that share a slot of --depth with their read */
     u32 ops; u64 rng, ctr;
     i32 *vers;            /* last version this session saw, per node */
     i64 watch_round;      /* the round whose change this session last saw */
@@ -627,6 +628,11 @@ static void issue_one(conn_t *c, i64 t0)
         break;
     }
     case K_SYNC: q_sync(c, K_SYNC, t0); break;
+    case K_SYNCREAD:
+        q_sync(c, A_READSYNC, t0);
+        c->read_syncs++;
+        q_path_flag(c, OP_GETDATA, node_path(node), node_plen, false, K_SYNCREAD, node, acked_writes[node], t0);
+        break;
     case K_MULTI: q_multi_set(c, t0); break;
     default: fatal(1, "bad mix");
     }
@@ -697,6 +703,16 @@ static u64 check_data(conn_t *c, u32 node, const u8 *b, u32 len)
         violation(&viol.data, c, "node %u holds another node's data", node);
     check_read_version(c, node, ST_VERSION(st));
     return seq;
+}
+
+/* `acked`: the writes of the node that any session had seen acknowledged when the sync was sent */
+static void check_synced_version(conn_t *c, u32 node, u64 acked, const u8 *b, u32 len)
+{
+    if (len < STAT_LEN) return;    /* check_data reports it */
+    i32 v = ST_VERSION(b + len - STAT_LEN);
+    if (v < (i64)acked)
+        violation(&viol.version, c, "node %u read at version %d after a sync that followed %llu acknowledged writes",
+                  node, v, (unsigned long long)acked);
 }
 
 static void check_path(conn_t *c, const u8 *b, u32 len, const char *path, u32 plen, const char *what)
@@ -959,6 +975,16 @@ static void on_reply(conn_t *c, i64 zxid, i32 err, const u8 *b, u32 len, i64 now
     case K_SYNC:
         check_path(c, b, len, root_path, root_len, "sync");
         record(K_SYNC, now, p.t0, 1);
+        break;
+    case A_READSYNC:
+        c->read_syncs--;
+        if (err) count_error(err, "sync");
+        else check_path(c, b, len, root_path, root_len, "sync");
+        return;
+    case K_SYNCREAD:
+        check_synced_version(c, p.node, p.aux, b, len);
+        check_data(c, p.node, b, len);
+        record(K_SYNCREAD, now, p.t0, 1);
         break;
     case K_MULTI:
         check_multi(c, p.aux, b, len, zxid, now, p.t0);
@@ -1497,7 +1523,7 @@ static void run_load(void)
                 for (int k = 0; k < ncs; k++) {
                     conn_t *x = cs[rr];
                     rr = rr + 1 == ncs ? 0 : rr + 1;
-                    if (x->cnt < (u32)opt.depth) { c = x; break; }
+                    if (x->cnt - x->read_syncs < (u32)opt.depth) { c = x; break; }
                 }
                 if (!c) { full = true; break; }
                 issue_one(c, next_due);     /* latency counts from the intended time */
@@ -1874,7 +1900,8 @@ static void usage(FILE *o)
 "  --value-min BYTES   each write has a size between this and --value, evenly spread\n"
 "  --nodes K           znodes used, made under a fresh root and removed at the end (1000)\n"
 "  --mix SPEC          weights: read=90,write=10; kinds: read exists children write create\n"
-"                      (create+delete pair) sync multi; a bare kind weighs 100 (read=100)\n"
+"                      (create+delete pair) sync syncread (a sync and a read, sent together and\n"
+"                      counted as one) multi; a bare kind weighs 100 (read=100)\n"
 "  --sync-every M      every M-th request of a session is a sync\n"
 "  --multi-ops M       setData operations in one multi of the mix (4)\n"
 "  --ephemeral         the create+delete pairs make ephemeral nodes\n"
