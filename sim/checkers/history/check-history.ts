@@ -13,11 +13,11 @@ import { statOf } from "../../model/reply-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { ClientPlan, Scenario } from "../../scenario/scenario.ts";
 import type { ClientHistory } from "../../workload/history.ts";
-import { searchForOrder } from "./linearizable.ts";
+import { searchForOrder, searchWithReads } from "./linearizable.ts";
 import { ReadsAndWatches } from "./reads-and-watches.ts";
 import { checkRealTime } from "./real-time.ts";
 import { checkSyncs } from "./syncs.ts";
-import type { Count, HistoryOptions } from "./txns.ts";
+import type { HistoryOptions } from "./txns.ts";
 import { PREMISES, isRefused } from "./txns.ts";
 import { Writes } from "./writes.ts";
 import { finding } from "../../base/finding.ts";
@@ -58,7 +58,7 @@ function mostInFlight({ pipeline, steps }: ClientPlan): number {
 export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], options: HistoryOptions): Checked {
   const { report } = options;
   const premises = new Map<string, number>(PREMISES.map((name) => [name, 0]));
-  const count: Count = (invariant, times = 1) => {
+  const count = (invariant: string, times = 1): void => {
     premises.set(invariant, (premises.get(invariant) ?? 0) + times);
   };
   let zxid = 0;
@@ -113,14 +113,12 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
   checkRealTime(history.calls, writes.zxidOf, report, count);
   // The linearizability search starts from an empty tree, so it stops at the first restore.
   const epoch = restored[0] === undefined ? Infinity : epochOf(restored[0].zxid as Zxid);
-  searchForOrder(
-    { calls: history.calls.filter((call) => call.epoch < epoch), connections: history.connections },
-    report,
-    count,
-  );
+  const searched = { calls: history.calls.filter((call) => call.epoch < epoch), connections: history.connections };
+  searchForOrder(searched, report, count);
   const isNoWrite = (known: number): boolean =>
     counterOf(known as Zxid) === options.firstCounter && txns.every(({ header }) => header.zxid !== known);
   checkSyncs(history.calls, isNoWrite, report, count);
+  searchWithReads(searched, report, count);
   return { model, premises };
 }
 
