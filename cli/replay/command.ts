@@ -5,11 +5,9 @@
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
 import { findScenario } from "../../scenarios/catalogue.ts";
-import { writeEdn, writeJson } from "../../check/index.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
-import { writesOf } from "../../sim/checkers/history/linearizable.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import type { TranscriptSource } from "../../sim/timeline/transcript.ts";
@@ -44,6 +42,7 @@ import type { Terminal } from "./terminal.ts";
 import { TERMINAL } from "./terminal.ts";
 import { checkOutputs, writeOutput } from "../options/output.ts";
 import { save, saveBeforeRun } from "./save.ts";
+import { historyAs } from "./history.ts";
 import { outputsOf } from "./outputs.ts";
 import { printable } from "../../core/base/printable.ts";
 import { escapeText, escapeTimeline } from "../../sim/timeline/escape.ts";
@@ -139,7 +138,8 @@ async function simulate(
       clientHistory = history;
     },
   });
-  if (options.history !== undefined) writeOutput(options.history, historyAs(options.history, clientHistory!));
+  if (options.history !== undefined)
+    writeOutput(options.history, historyAs(options.history, clientHistory!, scenario, timeline.report));
   await printRun(
     withCauses(timeline, scenario, mutants),
     transcript || packets ? recorded.lines : undefined,
@@ -173,13 +173,6 @@ async function simulate(
     save(options.save, scenario, writeFailure(scenario, mutants, timeline.report, VERSION), print);
   await writePage(options, () => recordScenario(scenario, mutants), print);
   return result;
-}
-
-/** Formats the history as EDN or JSON, by the file's extension. Throws a {@link UsageError}. */
-function historyAs(file: string, clientHistory: ClientHistory): string {
-  const writes = writesOf(clientHistory);
-  if (writes !== undefined) return file.endsWith(".edn") ? writeEdn(writes) : writeJson(writes, "zookeeper");
-  throw new UsageError("--history: this run has container or TTL nodes, whose removal is not part of a client history");
 }
 
 async function replayOnRealServers(
