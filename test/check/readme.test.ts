@@ -1,5 +1,5 @@
 /** Checks the example, the histories and the table of models in docs/simulator/histories.md. */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { findOrder, MODELS, readHistory } from "../../check/index.ts";
@@ -21,9 +21,17 @@ test("the example in docs/simulator/histories.md prints the documented output", 
 
 test("the histories in docs/simulator/histories.md can be parsed and checked", () => {
   const shown = BLOCKS.filter(({ language }) => language === "json" || language === "clj");
-  expect(shown).toHaveLength(2);
-  for (const { text } of shown)
-    expect(findOrder(readHistory(text), MODELS["register"]!.model).kind).toBe("linearizable");
+  expect(shown).toHaveLength(3);
+  for (const history of shown.map(({ text }) => readHistory(text)))
+    expect(findOrder(history, MODELS[history.model ?? "register"]!.model).kind).toBe("linearizable");
+});
+
+test("vivarium check accepts the documented reads, and rejects one that misses a write before its sync", () => {
+  const { text } = BLOCKS.find((block) => block.text.includes('"model": "zookeeper"'))!;
+  const check = (input: string) =>
+    spawnSync(process.execPath, ["dist/cli/main.js", "check", "-"], { cwd: ROOT, input });
+  expect(check(text).status).toBe(0);
+  expect(check(text.replace('"called": 3', '"called": 8')).status).toBe(1);
 });
 
 test("docs/simulator/histories.md lists every model", () => {
