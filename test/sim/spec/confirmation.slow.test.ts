@@ -1,10 +1,10 @@
-/** Simulated clients of a deposed leader, in the scenario files of this folder and in generated runs. */
+/** Simulated clients of a deposed leader, in scenario files and in generated runs. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { drawDeposedLeader } from "../../../sim/explore/draw-deposed-leader.ts";
 import { readScenario, runScenario } from "../../../sim/index.ts";
 
-const read = (name) => readScenario(readFileSync(new URL(`${name}.json`, import.meta.url), "utf8"));
+const read = (name) => readScenario(readFileSync(new URL(`fixtures/${name}.json`, import.meta.url), "utf8"));
 const violationOf = (scenario, ...bugs) => runScenario(scenario, { mutants: new Set(bugs) }).violation;
 
 test.each([
