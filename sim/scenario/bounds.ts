@@ -80,7 +80,7 @@ export function expiryLimitOf(scenario: Scenario, client: number): Millis {
   const { sessionTimeout, dialect } = clients[client]!;
   const asked = Math.max(sessionTimeout, dialect?.resumeTimeout ?? 0);
   const negotiated = Math.min(Math.max(asked, minSessionTimeout), maxSessionTimeout);
-  // Expiry is at most two buckets late, and a learner's ping may just have touched the session.
+  // Expiry is at most two buckets late, and a learner's ping may just have touched the session (limit: late-expiry).
   return negotiated + 4 * tick + MARGIN + 2 * slownessOf(scenario);
 }
 
@@ -137,13 +137,29 @@ function latencyOf(fault: Fault): Millis {
   return fault.kind === "slow" ? fault.by + (fault.tail ?? 0) : 3 * fault.by;
 }
 
-/** How long a partitioned server may still serve stale reads. */
-export function staleReadLimitOf(scenario: Scenario): Millis {
-  const { config, ensemble, faults } = scenario;
-  const { syncLimit = 5 } = ensemble;
-  // A paused or slow server answers late, with stale data.
+/** The parts of the time for which a server may serve stale reads. */
+export interface StaleReadLimits {
+  /** Until a server notices that its leader or its quorum is silent. A leader looks once in a tick. */
+  readonly silence: Millis;
+  /** By how much a learner can outlast its deposed leader, whose close may not reach it. */
+  readonly learner: Millis;
+  /** By how much longer a leader counts a follower that is synchronizing. */
+  readonly joining: Millis;
+}
+
+export function staleReadLimitsOf(scenario: Scenario): StaleReadLimits {
+  const { config, ensemble, faults, clocks } = scenario;
+  const { initLimit = 10, syncLimit = 5 } = ensemble;
+  const slowestRate = 1 + Math.min(0, ...clocks.map(({ drift }) => drift)) / 1_000_000;
+  const tick = tickOf(config) / slowestRate;
+  const latency = addedLatencyOf(faults);
+  // A paused or slow server answers late, with stale data (limit: slow-server).
   const stalled = faults.reduce((sum, { fault }) => sum + stallOf(fault), 0);
-  return 1.5 * tickOf(config) * (syncLimit + 1) + addedLatencyOf(faults) + stalled + MARGIN + slownessOf(scenario);
+  return {
+    silence: tick * (syncLimit + 1) + latency + stalled + MARGIN + slownessOf(scenario),
+    learner: tick * syncLimit + latency,
+    joining: tick * initLimit,
+  };
 }
 function stallOf(fault: Fault): Millis {
   const { slows } = traitsOf(fault);

@@ -4,11 +4,12 @@
  * validated, and the last packet that a healthy learner answered and had time to report. Packets are requests, pings
  * and setWatches; each was sent at `asked`.
  */
-import type { Millis } from "../../../core/actor.ts";
+import type { Millis, RoleName } from "../../../core/actor.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
+import { nameOf } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { clockRateOf, sessionTimeoutsOf, touchDelayOf } from "../../scenario/bounds.ts";
@@ -21,11 +22,22 @@ import type { Observer } from "../../faults/fact-listener.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 
-/** Records each epoch's leader and when each txn was proposed and committed. */
+/** A server's attempt to become a learner of `leader`, which began `at`. */
+interface Join {
+  readonly leader: string;
+  readonly at: Micros;
+}
+
+/** Records each epoch's leader, who tried to join it, and when each txn was proposed and committed. */
 export class Terms implements Observer {
   readonly leaders: Map<number, { readonly host: string; readonly since: Micros }> = new Map();
   readonly proposed: Map<number, Micros> = new Map();
   readonly committed: Map<number, Micros> = new Map();
+  /** The txns that their own leader committed. The others were in a later leader's initial history. */
+  readonly committedByProposer: Set<number> = new Set();
+  /** The attempts after which the server has not served. */
+  readonly unfinishedJoins: Set<Join> = new Set();
+  readonly #lastJoins: Map<string, Join> = new Map();
   readonly #now: () => Micros;
 
   constructor(now: () => Micros) {
@@ -37,8 +49,20 @@ export class Terms implements Observer {
   onProposed(_host: string, zxid: number): void {
     this.proposed.set(zxid, this.#now());
   }
-  onCommitted(_host: string, zxid: number): void {
-    if (!this.committed.has(zxid)) this.committed.set(zxid, this.#now());
+  onCommitted(host: string, zxid: number): void {
+    if (this.committed.has(zxid)) return;
+    this.committed.set(zxid, this.#now());
+    if (this.leaders.get(epochOf(zxid as Zxid))?.host === host) this.committedByProposer.add(zxid);
+  }
+  onElected(host: string, leader: number): void {
+    const join = { leader: nameOf(leader), at: this.#now() };
+    this.#lastJoins.set(host, join);
+    if (join.leader !== host) this.unfinishedJoins.add(join);
+  }
+  onRole(host: string, role: RoleName, epoch: number): void {
+    const join = this.#lastJoins.get(host);
+    const servesAsLearner = epoch > 0 && (role === "following" || role === "observing");
+    if (join !== undefined && servesAsLearner) this.unfinishedJoins.delete(join);
   }
 }
 
@@ -58,7 +82,10 @@ export function checkExpiry(
   const packets = [...calls.filter(({ request }) => request.op !== "addAuth"), ...keepAlives];
   // A learner resumes a global session only after the leader has renewed it.
   const leaderValidates = scenario.ensemble.localSessionsEnabled !== true;
-  /** A resume may lower the timeout, and servers that do not hear of it keep the earlier one. So either may apply. */
+  /**
+   * A resume may lower the timeout, and servers that do not hear of it keep the earlier one. So either may apply
+   * (limit: changed-timeout).
+   */
   const resumedTimeoutOf = (session: bigint, by: Micros): Millis => {
     if (!keepAlives.some((one) => one.kind === "resume" && one.session === session && one.asked <= by)) return Infinity;
     const client = connections.find((one) => one.session === session)?.client ?? "";
@@ -90,6 +117,7 @@ export function checkExpiry(
       if (packet.session !== clientId || packet.epoch !== epoch) continue;
       const touchReport = { from: packet.asked, to: packet.answered + touchReportTakes };
       const isValidated = leaderValidates && "kind" in packet && packet.kind === "resume";
+      // A packet that the leader may not have heard of does not count (limit: unheard-session).
       const isHeard =
         packet.server === leader.host || (isValidated && packet.answered < nextTerm)
           ? packet.answered < at

@@ -22,14 +22,6 @@ import { hasClass } from "../../workload/steps.ts";
 import type { Finding, Mention, ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 
-/** These errors of a read do not depend on the tree. */
-const REFUSALS: ReadonlySet<number> = new Set([
-  Code.SESSIONEXPIRED,
-  Code.SESSIONMOVED,
-  Code.THROTTLEDOP,
-  Code.BADARGUMENTS,
-]);
-
 interface ClientCursor {
   readonly client: string;
   readonly connections: Connection[];
@@ -53,6 +45,7 @@ export class ReadsAndWatches {
     this.#report = options.report;
     this.#count = count;
     const views = new DefaultMap<string, Connection[]>(() => []);
+    // A client that forgets its zxid begins another view (limit: new-session).
     for (const one of connections) views.of(`${one.client} ${one.forgotten ?? 0}`).push(one);
     this.#cursors = Array.from(views.values(), (own) => ({
       client: own[0]!.client,
@@ -134,7 +127,7 @@ export class ReadsAndWatches {
   #checkRead({ client }: ClientCursor, call: Call): void {
     const { request, zxid, server, err } = call;
     if (hasClass(request, "session") && request.op !== "sync" && request.op !== "whoAmI") return;
-    if (hasClass(request, "read") ? REFUSALS.has(err) : err !== Code.OK) return;
+    if (hasClass(request, "read") ? isRefusedRead(call) : err !== Code.OK) return;
     if (request.op === "multiRead" && err === Code.MARSHALLINGERROR && this.#options.limitsMultiRead) return;
     this.#count("C4");
     const path = "path" in request ? request.path : "";
@@ -208,6 +201,12 @@ export class ReadsAndWatches {
     );
     watches.pending.length = 0;
   }
+}
+
+/** Whether a read has failed for a reason that does not depend on the tree (limit: refused-requests). */
+function isRefusedRead({ request, err }: Call): boolean {
+  if (err !== Code.BADARGUMENTS) return err === Code.THROTTLEDOP;
+  return request.op === "multiRead" || (request.op === "exists" && request.path.includes("\0"));
 }
 
 /** For a violation: the session's matching watches, and its reconnects since it last set one of them. */

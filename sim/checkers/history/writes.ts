@@ -126,8 +126,7 @@ export class Writes {
       for (const call of calls.values()) {
         if (call.answered === Infinity) continue;
         if (call.err !== Code.OK) {
-          if (this.#zxids.has(call) || REFUSALS_WITHOUT_TXN.has(call.err)) continue;
-          if (call.err === Code.NOTREADONLY && this.#options.mayRefuseWrites === true) continue;
+          if (this.#zxids.has(call) || this.#mayRefuseWith(call.err)) continue;
           this.#report(
             "C7",
             finding`${formatCall(call)} returned ${codeName(call.err)} and is not in the history`,
@@ -146,6 +145,13 @@ export class Writes {
     }
   }
 
+  /** Whether a server may return this error without a txn (limit: refused-requests). */
+  #mayRefuseWith(err: number): boolean {
+    if (err === Code.THROTTLEDOP) return true;
+    if (err === Code.NOTREADONLY) return this.#options.mayRefuseWrites === true;
+    return this.#options.localSessions && REFUSALS_WITHOUT_TXN.has(err);
+  }
+
   /** Probes have sessions too, whose requests are not recorded. */
   #checkUnrequested({ header: { clientId, cxid, type, zxid } }: TxnEntry): void {
     const ownTypes: number[] = clientId === 0n ? [OpCode.deleteContainer] : [OpCode.createSession, OpCode.closeSession];
@@ -157,9 +163,12 @@ export class Writes {
     );
   }
 
-  /** A write in flight during a session move may arrive late and be refused. closeSession works on any connection. */
+  /**
+   * A write in flight during a session move may arrive late and be refused, without a reply. closeSession works on any
+   * connection, and a read need not wait for a write of an earlier one (limit: unanswered-write).
+   */
   #inOrder(call: Call, entry: TxnEntry): void {
-    if (isRefused(entry) || entry.header.type === OpCode.closeSession) return;
+    if (call.answered === Infinity && (isRefused(entry) || entry.header.type === OpCode.closeSession)) return;
     const session = this.#sessions.of(call.session);
     this.#count("C2");
     if (call.xid < session.last)

@@ -99,7 +99,7 @@ test("the check for stale reads covers every type of read (C8)", () => {
     calls,
     [created!.zxid, missed],
     new Map([[missed, 0]]),
-    300,
+    () => 300,
     (invariant) => void violations.push(invariant),
   );
   expect(violations).toEqual(reads.map(() => "C8"));
