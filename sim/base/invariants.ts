@@ -108,25 +108,34 @@ const TABLE = {
     "No periodic snapshot begins before half of snapCount or half of snapSizeLimit has been logged since the last one.",
   ],
   E1: ["closed sessions are cleaned up", "A closed session makes no more changes and leaves no ephemeral nodes."],
-  E2: ["sessions expire on time", "A session expires when its client has been silent for the timeout, and not before."],
+  E2: [
+    "sessions expire on time",
+    "A global session expires when the current leader has not heard of it for its timeout, and not before.",
+  ],
   E3: [
     "only moved sessions are refused",
     "A request gets SESSIONMOVED only if its session may have moved to another connection. The old connection is then closed.",
   ],
   S1: [
     "dead sessions are not served",
-    "Soon after a session has ended, its client receives nothing more in it, from any server.",
+    "Soon after a session has ended, its client receives nothing more in it, unless its server is delayed or still follows a deposed leader.",
   ],
   C1: ["linearizable writes", "Writes take effect one at a time, each between its request and its reply."],
-  C2: ["FIFO client order", "A client's requests are executed and answered in the order sent."],
-  C3: ["monotonic reads", "A client never sees an older state than before, even on another server."],
+  C2: [
+    "FIFO client order",
+    "A connection's reads and writes are executed and answered in the order sent. A session's writes keep their order across connections.",
+  ],
+  C3: ["monotonic reads", "A session never sees an older state than before, even on another server."],
   C4: ["consistent reads", "A read returns the state after some prefix of the history."],
-  C6: ["sync catches up", "After a sync a client sees every write acknowledged before the sync was sent."],
+  C6: ["sync catches up", "After a successful sync a session sees every write acknowledged before the sync was sent."],
   C7: [
     "write replies are accurate",
     "A write's reply matches the history; a write without a reply takes effect at most once.",
   ],
-  C8: ["bounded staleness", "A server that is partitioned from its leader soon stops serving reads."],
+  C8: [
+    "bounded staleness",
+    "A server that is partitioned from the current leader stops serving reads within its own timeout, plus that of a deposed leader that it follows.",
+  ],
   "data model": [
     "writes follow ZooKeeper's rules",
     "A write has the result that ZooKeeper specifies for the current tree.",
@@ -135,8 +144,14 @@ const TABLE = {
     "probes get the specified reply",
     "A healthy server accepts valid input, refuses invalid input, and keeps its configured limits.",
   ],
-  W2: ["events precede data", "A client receives a watch event before any reply that shows the change."],
-  W5: ["watches survive reconnects", "After a reconnect a client receives the events that its watches missed."],
+  W2: [
+    "events precede data",
+    "On one connection, a client that may read a node receives its watch event before any reply that shows the change.",
+  ],
+  W5: [
+    "watches survive reconnects",
+    "After a reconnect, a one-shot watch fires if its node differs from what the client last saw, unless the client may not read it.",
+  ],
   W7: ["watch removal", "Removing a watch succeeds if and only if the watch exists."],
   W10: ["no spurious events", "Every watch event is a real change that the client watches, delivered once."],
   W11: ["prompt events", "A watch event is delivered promptly, even to an idle client."],

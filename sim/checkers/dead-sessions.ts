@@ -5,7 +5,7 @@
  * A partitioned server cannot learn of the end. It is allowed two thirds of the session timeout, plus a tick for the
  * packets that its leader had queued. Time does not count while a fault delays a process, a disk or a link, or while a
  * learner is still connected to a deposed leader, or to its leader over a link with limited bandwidth. A slow client
- * does not extend the limit, which holds for read-only servers too.
+ * does not extend the limit, which holds for read-only servers too (limit: late-notice).
  */
 import type { Millis, RoleName } from "../../core/actor.ts";
 import type { Fault } from "../faults/table.ts";
@@ -80,7 +80,7 @@ export class DeadSessions implements Observer {
     return this.#scenario.standalone === true || (own?.role === "leading" && own.epoch > 0);
   }
 
-  /** A restore brings back the sessions of its backup. */
+  /** A restore brings back the sessions of its backup (limit: rollback). */
   onDiskOp(_host: string, request: DiskRequest): void {
     if (restoreNotedBy(request) !== undefined) this.#ended.clear();
   }

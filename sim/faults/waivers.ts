@@ -1,7 +1,7 @@
 /**
  * Computes the waivers of a fault schedule: the guarantees that the checkers do not enforce because of its faults. Zab
  * tolerates crashes and partitions, but not a server that loses durable data. When in doubt, the rules waive too much
- * rather than raise a false alarm.
+ * rather than raise a false alarm (limit: lost-data) (limit: corrupt-messages).
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Waivable } from "./fault-kind.ts";

@@ -19,7 +19,9 @@ export interface Usage {
 /** The remainder of a hard limit; Infinity if there is no limit. */
 export type Room = Usage;
 
-/** A node's data as a server returns it. Servers write usage into stats nodes without a txn. */
+/**
+ * A node's data as a server returns it. Servers write usage into stats nodes without a txn (limit: unwatched-changes).
+ */
 export function dataOf(model: Tree, path: string, node: Node): Uint8Array | null {
   if (!path.endsWith(STATS) || !path.startsWith(`${QUOTAS}/`)) return node.data;
   const limited = path.slice(QUOTAS.length, -STATS.length);

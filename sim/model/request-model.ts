@@ -47,7 +47,10 @@ export interface Rules {
   readonly skipAcl: boolean;
   readonly extendedTypes: boolean;
   readonly enforceQuota: boolean;
-  /** Quotas count applied txns only, so this many writes in flight may overshoot a quota or be refused early. */
+  /**
+   * Quotas count applied txns only, so this many writes in flight may overshoot a quota or be refused early
+   * (limit: quotas).
+   */
   readonly inFlight: number;
   /** The members that the reconfig txn `zxid` replaces, if they are known. The tree need not have them. */
   readonly membersBefore?: (zxid: number) => string | undefined;

@@ -115,6 +115,7 @@ export class WatchModel {
       if (node === undefined || mayDo(node.acl, Perms.READ, users, this.#rules))
         this.pending.push({ type, path, zxid: -1 });
     };
+    // Only the present state decides (limit: one-shot-watch-gap).
     for (const path of data) {
       const node = model.nodes.get(path);
       if (node === undefined) queue(EventType.nodeDeleted, path);
@@ -131,11 +132,15 @@ export class WatchModel {
       else if (node.pzxid > seen) queue(EventType.nodeChildrenChanged, path);
       else this.#add("child", path);
     }
+    // These get no event for what they missed (limit: persistent-watch-gap).
     for (const path of persistent) this.add({ kind: "persistent", path });
     for (const path of recursive) this.add({ kind: "persistent recursive", path });
   }
 
-  /** Returns whether a watch matched. Without READ permission no event is sent, but a one-shot watch is used up. */
+  /**
+   * Returns whether a watch matched. Without READ permission no event is sent, but a one-shot watch is used up
+   * (limit: watch-permission).
+   */
   #fire(table: Table, type: number, path: string, zxid: number, acl: readonly Acl[]): boolean {
     const isRecursive = (watch: Watch): boolean => watch.table === table && watch.mode === "recursive";
     const isHit =

@@ -321,7 +321,7 @@ export class SimClient implements ScenarioClient {
       this.#lastZxid = Math.max(this.#lastZxid, zxid);
       return;
     }
-    // As in Java, an auth packet is answered at once, ahead of pending requests.
+    // As in Java, an auth packet is answered at once, ahead of pending requests (limit: auth-order).
     const [call] = this.#sent.splice(xid === Xids.auth ? this.#sent.findIndex((sent) => sent.xid === xid) : 0, 1);
     if (call?.xid !== xid)
       return this.#report(

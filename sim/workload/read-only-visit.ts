@@ -1,6 +1,7 @@
 /**
  * A client's requests to a read-only server (Java: ReadOnlyZooKeeperServer), whose results are known in advance. They
- * stay out of the history, because such a server may lack committed txns or have uncommitted ones.
+ * stay out of the history, because such a server may lack committed txns or have uncommitted ones
+ * (limit: read-only-server).
  */
 import { Code } from "../../core/protocol/codes.ts";
 import type { Request } from "./steps.ts";

@@ -16,7 +16,7 @@ import { finding } from "../../base/finding.ts";
 /** The time allowed for the oldest outstanding proposal. */
 const COMMITS_WITHIN: Millis = 500;
 
-/** `electorates`: every configuration of the run. Returns how many proposals were checked. */
+/** `electorates`: every configuration of the run (limit: reconfig-quorums). Returns how many proposals were checked. */
 export function checkProgress(
   { leaders, proposed, committed }: Terms,
   health: Health,

@@ -45,7 +45,7 @@ export function checkReaping(
   const due = [...model.nodes].filter(
     ([, node]) => node.owner !== 0n && !model.isEphemeral(node) && node.children.size === 0 && expiredFor(node) > 0,
   );
-  // Removals are rate-limited, and all earlier ones may have been queued ahead of these.
+  // Removals are rate-limited, and all earlier ones may have been queued ahead of these (limit: reaping).
   const takes =
     2 * containerCheckInterval +
     ((removed + due.length) * 60_000) / containerMaxPerMinute +

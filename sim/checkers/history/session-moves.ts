@@ -41,7 +41,10 @@ export function checkSessionMoves(
   }
 }
 
-/** A resume request that the client has abandoned may still reach the leader at any later time. */
+/**
+ * A resume request that the client has abandoned may still reach the leader at any later time
+ * (limit: abandoned-connect).
+ */
 function mayHaveMoved(call: Call, by: number, { connections, keepAlives }: ClientHistory): boolean {
   const { began } = connections.findLast((one) => one.session === call.session && one.began <= call.asked)!;
   return keepAlives.some(

@@ -1,4 +1,7 @@
-/** Once an accepted loss has given up committed txns, no model describes the tree. The servers must still agree on it. */
+/**
+ * Once an accepted loss has given up committed txns, no model describes the tree (limit: rollback). The servers must
+ * still agree on it.
+ */
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { finding } from "../../base/finding.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";

@@ -34,7 +34,7 @@ export function failLeader(run: EnsembleRun): void {
   };
   const who = finding`${{ hosts: healthy }} are healthy, ${{ hosts: faulty }} faulty (${trouble})`;
   // Each faulty server may be elected first, and may have accepted a later epoch than the healthy ones established.
-  // Their leader then steps down, once for each.
+  // Their leader then steps down, once for each (limit: elections).
   for (let stepDowns = 0; stepDowns <= faulty.length; stepDowns++) {
     run.expect("L3", finding`${who}, and there is no leader`, faulty.length * recoveryLimit, hasLeader);
     if (run.runUntil(recoveryLimit / 2, () => !hasLeader()) !== "when") break;

@@ -60,7 +60,7 @@ function expireSession(run: EnsembleRun): void {
   const { session } = dying;
   const expired = run.clients.map((client) => client.expired);
   run.ensemble.crash("client1");
-  // A client that resumes may change servers, which ends a local session.
+  // A client that resumes may change servers, which ends a local session (limit: local-session).
   const isKept = run.scenario.ensemble.localSessionsEnabled !== true;
   others.forEach((client, i) => {
     if (!isKept) return;
@@ -90,7 +90,8 @@ function expectEnd(run: EnsembleRun, isDead: (session: bigint) => boolean, bound
     if (found !== undefined) left = finding`session ${{ session: found }}`;
     return found === undefined;
   };
-  // A new leader gives every session its whole timeout again. Servers that elect without end fail after 100 leaders.
+  // A new leader gives every session its whole timeout again (limit: late-expiry). Servers that elect without end fail
+  // after 100 leaders.
   for (let epoch = -1, leaders = 0; leaders < 100 && epoch < run.checkers.epochs.newest && !isOver(); leaders++) {
     epoch = run.checkers.epochs.newest;
     run.runUntil(bound, isOver);

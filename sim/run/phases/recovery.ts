@@ -50,7 +50,7 @@ function recoverQuorum(run: EnsembleRun): void {
   run.faulty = [];
 }
 
-/** With `recoverFromBestCopy`, a first start and an accepted loss need every voter. */
+/** With `recoverFromBestCopy`, a first start and an accepted loss need every voter (limit: waits-for-data). */
 function mayAwaitAll({ scenario, checkers: { truth, voters } }: EnsembleRun, present: readonly string[]): boolean {
   if (scenario.ensemble.recoverFromBestCopy !== true) return false;
   const undamaged = present.filter((host) => voters.current.voters.includes(host) && !truth.mayBeDamaged(host));

@@ -109,11 +109,12 @@ function sendRequests(
   const missed = asking.find((i, k) => run.clients[i]!.answered < expected[k]!);
   if (missed === undefined || hasEnded(run, epoch)) return undefined;
   if (asking.length === 1 || run.crossings.timesOf("largeRequestMaxBytes") === refusals) return `client${missed + 1}`;
-  // A server refuses large requests that arrive together, as configured. It must serve each client alone.
+  // A server refuses large requests that arrive together, as configured (limit: refused-requests). It must serve each
+  // client alone.
   return asking.map((i) => sendRequests(run, [i], within, given)).find((client) => client !== undefined);
 }
 
-/** A request may get no reply when an epoch ends. One that has run out of zxids must end soon. */
+/** A request may get no reply when an epoch ends (limit: elections). One that has run out of zxids must end soon. */
 function hasEnded(run: EnsembleRun, epoch: number): boolean {
   const { epochs, terms } = run.checkers;
   const isOver = (): boolean => epochs.newest !== epoch;

@@ -1,21 +1,10 @@
 /** The reference of the invariants. */
-import type { Invariant, InvariantId } from "../../../sim/base/invariants.ts";
+import { anchorOf } from "../../../core/base/manual.ts";
+import type { Guarantee, Limit } from "../../../sim/base/guarantees.ts";
+import { COMMON_LIMITS, GUARANTEES } from "../../../sim/base/guarantees.ts";
+import type { Invariant } from "../../../sim/base/invariants.ts";
 import { invariantOf, INVARIANTS } from "../../../sim/base/invariants.ts";
 import { table } from "./markdown.ts";
-
-/** The guarantees of docs/start/concepts.md, with the invariants that check each. */
-const GUARANTEES: Readonly<Record<string, readonly InvariantId[]>> = {
-  "Linearizable writes": ["C1"],
-  Atomicity: ["C7", "data model"],
-  "Client order": ["C2"],
-  "A single system image": ["I6", "C3", "C4"],
-  Durability: ["D1"],
-  "Fresh reads after `sync`": ["C6"],
-  Timeliness: ["C8"],
-  "Ordered watches": ["W2", "W5", "W7", "W10", "W11"],
-  "Sessions and ephemeral nodes": ["E1", "E2", "E3", "S1"],
-  Availability: ["L1", "L3", "L7"],
-};
 
 /** The headings of the other invariants, with a pattern for their ids. */
 const AREAS: Readonly<Record<string, RegExp>> = {
@@ -35,15 +24,27 @@ const numberOf = ({ id }: Invariant): number => Number(id.slice(1));
 const byId = (a: Invariant, b: Invariant): number =>
   a.id.charCodeAt(0) - b.id.charCodeAt(0) || numberOf(a) - numberOf(b);
 
+const listOf = (limits: readonly Limit[]): string =>
+  limits.map(({ title, text }) => `- **${title}.** ${text}`).join("\n");
+
+function sectionOf({ name, promise, invariants, limits }: Guarantee, i: number): string {
+  const rows = invariants.map((id) => rowOf(invariantOf(id)!));
+  const own =
+    limits.length > 0 ? `Its limits are:\n\n${listOf(limits)}` : "It has only the [common limits](#common-limits).";
+  return [`### ${i + 1}. ${name}`, promise, table(HEAD, rows), own].join("\n\n");
+}
+
+function itemOf({ name, promise }: Guarantee, i: number): string {
+  const anchor = anchorOf(`${i + 1}. ${name}`);
+  return `${i + 1}. **[${name}](docs/reference/invariants.md#${anchor}).** ${promise}`;
+}
+
 export const INVARIANT_PARTS = {
-  "guarantee-invariants": () => {
-    const rows = Object.entries(GUARANTEES).flatMap(([guarantee, ids]) =>
-      ids.map((id) => [...rowOf(invariantOf(id)!), guarantee]),
-    );
-    return table([...HEAD, "Guarantee"], rows);
-  },
+  guarantees: () => GUARANTEES.map(itemOf).join("\n"),
+  "common-limits": () => listOf(COMMON_LIMITS),
+  "guarantee-invariants": () => GUARANTEES.map(sectionOf).join("\n\n"),
   "other-invariants": () => {
-    const listed = Object.values(GUARANTEES).flat();
+    const listed = GUARANTEES.flatMap(({ invariants }) => invariants);
     const others = INVARIANTS.filter(({ id }) => !listed.includes(id)).sort(byId);
     const sections = Object.entries(AREAS).map(([area, pattern]) => {
       const rows = others.filter(({ id }) => pattern.test(id)).map(rowOf);
