@@ -104,6 +104,10 @@ export class DiskTruth implements Checker {
     }
   }
 
+  onRole(host: string): void {
+    this.removals.onRole(host);
+  }
+
   onMark(host: string, mark: ServerMark, detail?: string): void {
     if (!this.removals.onMark(host, mark, detail)) return;
     const present = new Set(this.#namesOn(host).map(normalize));

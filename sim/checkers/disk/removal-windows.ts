@@ -18,13 +18,19 @@ export interface RemovalWindow {
   readonly isLate: boolean;
 }
 
+/**
+ * An attempt that began in a role may go on after that role. A `reclaim` that follows an inspection without a role
+ * begins the full rewrite.
+ */
+type PauseStage = "inRole" | "roleEnded" | "inspected";
+
 /** Its owner passes the events on, and acts on the results. */
 export class RemovalWindows {
   readonly open: Map<string, RemovalWindow> = new Map();
   /** The servers between noticing a loss and repairing it. */
   readonly suspended: Set<string> = new Set();
-  /** Those of them that have begun the repair in their role, beside their own snapshots and purges. */
-  readonly paused: Set<string> = new Set();
+  /** Those of them that have begun the repair in their role, beside their own snapshots and purges, until a full rewrite. */
+  readonly paused: Map<string, PauseStage> = new Map();
   /** The servers whose process has ever ended in a window. */
   readonly interrupted: Set<string> = new Set();
   readonly #recovered = new Set<string>();
@@ -39,6 +45,10 @@ export class RemovalWindows {
     this.#recovered.add(host);
   }
 
+  onRole(host: string): void {
+    if (this.paused.get(host) === "inRole") this.paused.set(host, "roleEnded");
+  }
+
   /** Returns the files that the fault is about to remove. */
   onFault(fault: Fault): readonly string[] {
     if (fault.kind === "stop") this.#stopping.add(fault.host);
@@ -51,6 +61,8 @@ export class RemovalWindows {
   }
 
   onDiskOp(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
+    if (verb === "inspect" && this.paused.get(host) === "roleEnded") this.paused.set(host, "inspected");
+    if (verb === "reclaim" && this.paused.get(host) === "inspected") this.paused.delete(host);
     const window = this.open.get(host);
     if (window === undefined || outcome.kind === "failed") return;
     const { stage } = window;
@@ -62,7 +74,7 @@ export class RemovalWindows {
   /** Returns whether a window has closed. */
   onMark(host: string, mark: ServerMark, phase?: string): boolean {
     if (mark === "filesLost") this.suspended.add(host);
-    if (mark === "filesLost" && phase === "paused") this.paused.add(host);
+    if (mark === "filesLost" && phase === "paused") this.paused.set(host, "inRole");
     if (mark === "filesRewritten") for (const table of [this.suspended, this.paused]) table.delete(host);
     return mark === "filesChecked" && this.open.get(host)?.stage !== "unseen" && this.open.delete(host);
   }
