@@ -10,6 +10,7 @@ import { ACCEPT_LOSS_REQUEST } from "../../core/server/loss-request.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import type { Finding, ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
+import type { InvariantId } from "../base/invariants.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import type { Fault } from "../faults/table.ts";
 import { traitsOf } from "../faults/table.ts";
@@ -48,15 +49,24 @@ interface Recovery {
   readonly epoch: number;
 }
 
+/** A member's accepted loss, until that member serves. */
+interface Acceptance {
+  process: "running" | "ended";
+  /**
+   * What it still excuses once the process has ended, because the loss stays on the disk: D4 and D9 until the member has
+   * recovered a history, D1 until the next leader is established, and R4 until the member loses its disk again.
+   */
+  readonly lasting: Set<InvariantId>;
+}
+
 export class AcceptedLosses implements Checker {
   readonly name = "R5";
   premises = 0;
-  /** The members that have rightly accepted a loss, and have not served since. */
-  readonly accepting: Set<string> = new Set();
   /** The members that have accepted a loss while only damaged voters held some committed txn. */
   readonly losingCommits: Set<string> = new Set();
   readonly #setup: LossSetup;
   readonly #members = new DefaultMap<string, Member>(() => new Member());
+  readonly #acceptances = new Map<string, Acceptance>();
   /** Ascending. */
   #committed: number[] = [];
   #newestEpoch = 0;
@@ -74,6 +84,14 @@ export class AcceptedLosses implements Checker {
     return this.#committed.findLast((zxid) => this.#setup.disks.holds(host, zxid)) ?? 0;
   }
 
+  /** The members whose rightly accepted loss can still explain a violation of `invariant`. */
+  accepting(invariant: InvariantId): ReadonlySet<string> {
+    const hosts = new Set<string>();
+    for (const [host, acceptance] of this.#acceptances)
+      if (acceptance.process === "running" || acceptance.lasting.has(invariant)) hosts.add(host);
+    return hosts;
+  }
+
   /** A fault or an operator has changed the server's files. */
   noteDamage(host: string): void {
     const member = this.#members.of(host);
@@ -86,6 +104,7 @@ export class AcceptedLosses implements Checker {
   onFault(fault: Fault): void {
     const damagesDisk = traitsOf(fault).damagesDisk || fault.kind === "oldDisk";
     if (damagesDisk && "host" in fault) this.noteDamage(fault.host);
+    if (fault.kind === "loseDisk") this.#acceptances.get(fault.host)?.lasting.delete("R4");
   }
 
   onDiskOp(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
@@ -100,9 +119,15 @@ export class AcceptedLosses implements Checker {
     // A write that a power loss has torn can look like corruption.
     if (zxid < 0 && this.#setup.disks.hasTornLog(host)) this.noteDamage(host);
     this.#noteLateDamage(host);
+    if (zxid < 0) return;
+    const acceptance = this.#acceptances.get(host);
+    acceptance?.lasting.delete("D4");
+    acceptance?.lasting.delete("D9");
   }
 
   onExit(host: string): void {
+    const acceptance = this.#acceptances.get(host);
+    if (acceptance !== undefined) acceptance.process = "ended";
     const member = this.#members.of(host);
     member.ranUntil = Math.min(member.ranUntil, ++this.#now);
     if (this.#setup.disks.removals.interrupted.has(host)) this.noteDamage(host);
@@ -116,7 +141,7 @@ export class AcceptedLosses implements Checker {
     if (epoch === 0 || role === "readonly") return;
     const member = this.#members.of(host);
     if (member.isReceiving) member.damagedUntil = Math.min(member.damagedUntil, ++this.#now);
-    this.accepting.delete(host);
+    this.#acceptances.delete(host);
   }
 
   onAdopted(_host: string, epoch: number): void {
@@ -143,7 +168,7 @@ export class AcceptedLosses implements Checker {
       held: new Map(candidates.map((voter) => [voter, this.committedOn(voter)])),
       epoch: this.#newestEpoch,
     };
-    this.accepting.add(host);
+    this.#acceptances.set(host, { process: "running", lasting: new Set(["D1", "D4", "D9", "R4"]) });
     this.#noteLostCommits();
     this.#setup.onAccepted?.(host);
   }
@@ -158,7 +183,7 @@ export class AcceptedLosses implements Checker {
         report("R5", finding`${leads}, which was on the undamaged ${{ host: voter }}`);
       }
       this.#committed = this.#committed.filter((zxid) => contains(tip, zxid) !== false);
-      if (epoch > recovery.epoch) this.#recovery = undefined;
+      if (epoch > recovery.epoch) this.#endRecovery();
     }
     // D1 is waived from the first lost commit on, but a later commit may only be lost by another accepted loss.
     const required = this.#committed.findLast((zxid) => epochOf(zxid as Zxid) < epoch) ?? 0;
@@ -169,6 +194,11 @@ export class AcceptedLosses implements Checker {
       );
     // The initial history is committed too. It may end with a restore, which is in no log.
     if (disks.payloads.has(tip) || counterOf(tip as Zxid) === 1) this.onCommitted(host, tip);
+  }
+
+  #endRecovery(): void {
+    this.#recovery = undefined;
+    for (const { lasting } of this.#acceptances.values()) lasting.delete("D1");
   }
 
   /** A member decides from messages, so whatever has been true since its start counts. */
@@ -193,6 +223,6 @@ export class AcceptedLosses implements Checker {
   #noteLostCommits(): void {
     const recovery = this.#recovery;
     if (recovery === undefined || Math.max(0, ...recovery.held.values()) >= recovery.committed) return;
-    for (const host of this.accepting) this.losingCommits.add(host);
+    for (const host of this.#acceptances.keys()) this.losingCommits.add(host);
   }
 }

@@ -93,8 +93,13 @@ export class EnsembleRun {
       now: () => this.ensemble.world.now,
       stopChecks: () => this.stopStepChecks(),
       circumstancesAt: (invariant, subjects) => ({
-        ...this.waivers.circumstancesAt(invariant, subjects, this.checkers.losses.losingCommits),
-        accepting: this.checkers.losses.accepting,
+        ...this.waivers.circumstancesAt(
+          invariant,
+          subjects,
+          this.checkers.losses.losingCommits,
+          this.checkers.hasFuzzyCopy,
+        ),
+        accepting: this.checkers.losses.accepting(invariant),
         provoked: this.probes.provoked,
         hasTwin: this.checkers.steps.hasTwin,
         isBeyondRepair: () => this.isBeyondRepair(),

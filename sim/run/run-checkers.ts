@@ -53,6 +53,8 @@ export interface RunCheckers extends EnsembleCheckers {
   readonly setAside: SetAside;
   readonly epochs: Epochs;
   readonly terms: Terms;
+  /** Whether the tree or the log of some server ends before the last txn whose effects its snapshot may hold. */
+  readonly hasFuzzyCopy: () => boolean;
   /** A checker comes after those that it queries. */
   readonly listeners: readonly Observer[];
 }
@@ -128,7 +130,9 @@ export function runCheckers(
     terms: new Terms(clocks.now),
   };
   const listeners = [...Object.values(first), ...guarantees.observers, ...steps.listeners, ...Object.values(last)];
-  return { ...guarantees, ...first, steps, ...last, listeners };
+  const isFuzzy = (host: string): boolean =>
+    truth.mayBeFuzzy(host, guarantees.agreement.lastOf(host)) || truth.mayBeFuzzy(host, truth.lastOf(host));
+  return { ...guarantees, ...first, steps, ...last, hasFuzzyCopy: () => names.some(isFuzzy), listeners };
 }
 
 /** Each server's currentEpoch. */

@@ -15,7 +15,7 @@ export interface Circumstances extends Waivers {
   readonly hasHiddenLoss?: boolean;
   /** The invariants that the running probe breaks on purpose. */
   readonly provoked?: readonly InvariantId[] | undefined;
-  /** The members that have accepted a loss as R5 allows, and have not served since. */
+  /** The members that have accepted a loss as R5 allows, as long as that can explain a violation of this invariant. */
   readonly accepting?: ReadonlySet<string>;
   readonly hasTwin?: boolean;
   /** A standalone server refuses to start on corrupt files. */

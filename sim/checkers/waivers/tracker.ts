@@ -102,13 +102,14 @@ export class WaiverTracker implements Waivers, Observer {
     invariant: InvariantId,
     subjects: Subjects,
     losingCommits: ReadonlySet<string> = new Set(),
+    hasFuzzyCopy: () => boolean = () => false,
   ): Circumstances {
     if (this.#fixed !== undefined)
       return { ...this.#fixed, hasHiddenLoss: this.#isStrict && !this.#onlyDetectableWipes };
     const voters = serversOf({ ...this.#scenario, observers: 0 });
     const showsLoss = showsLostHistory(invariant, subjects);
     // The snapshot of the best copy may hold some effects of the lost txns, which the model lacks.
-    const mayBeFuzzy = invariant === "D6" || invariant === "F6";
+    const mayBeFuzzy = (invariant === "D6" || invariant === "F6") && hasFuzzyCopy();
     const hasLost = (host: string): boolean => this.#loss.counted.has(host);
     this.#isHistoryLost ||= !this.#isStrict && (showsLoss ? voters.some(hasLost) : mayBeFuzzy && voters.every(hasLost));
     if (losingCommits.size > 0 && (showsLoss || mayBeFuzzy))
