@@ -3,6 +3,7 @@ import type { ServerConfig } from "../../../core/config.ts";
 import type { Touch } from "../../../core/protocol/quorum-packets.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import type { Micros } from "../../base/time.ts";
+import type { PartialRequest } from "./partial-request.ts";
 
 export interface Contact {
   /** 0 until a new session is granted. */
@@ -13,7 +14,7 @@ export interface Contact {
   unanswered: number;
   answeredAt: Micros;
   /** A part of a request renews the session too. */
-  readonly isMidRequest: () => boolean;
+  readonly partial: PartialRequest;
   /** The first request since the server last reported the session. */
   unreported: { readonly xid: number; answeredAt: Micros } | undefined;
   /** When the server last reported the session, or applied its createSession. */
@@ -27,11 +28,11 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
     super(() => new Set());
   }
 
-  open(host: string, session: bigint, timeout: number, isMidRequest: () => boolean): Contact {
+  open(host: string, session: bigint, timeout: number, partial: PartialRequest): Contact {
     const contact = {
       session,
       timeout,
-      isMidRequest,
+      partial,
       unanswered: 1,
       answeredAt: -1,
       unreported: undefined,
@@ -46,7 +47,7 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
   explains(host: string, { id, timeout }: Touch, since: Micros, config: ServerConfig): boolean {
     for (const one of this.of(host)) {
       const granted = Math.min(Math.max(one.timeout, config.minSessionTimeout), config.maxSessionTimeout);
-      const isActive = one.unanswered > 0 || one.answeredAt >= since || one.isMidRequest();
+      const isActive = one.unanswered > 0 || one.answeredAt >= since || one.partial.mayHaveRenewed(since, granted);
       if (isActive && (one.session === id || one.session === 0n) && granted === timeout) return true;
     }
     return false;

@@ -22,10 +22,12 @@ import { epochOf } from "../../spec/histories.ts";
 import type { Answering, Hello, Rewatch, Session, Sessions, WatchEvent } from "../../spec/sessions.ts";
 import { grant, refuse, rewatch } from "../../spec/sessions.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
+import type { TappedEnd } from "../../wire/tap.ts";
 import { restoreNotedBy } from "../../workload/admin.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 import type { Contact } from "./contacts.ts";
 import { Contacts } from "./contacts.ts";
+import { PartialRequest } from "./partial-request.ts";
 import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
@@ -139,7 +141,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   }
 
   /** The decoder of one connection of `client` to the server `host`. */
-  decoderOf(client: string, host: string): ClientDecoder {
+  decoderOf(client: string, host: string, serverEnd: TappedEnd): ClientDecoder {
     let hello: Hello;
     let contact: Contact;
     const wrong = (rule: string): void => this.wrongField(host, finding`answers ${{ host: client }}`, rule);
@@ -150,7 +152,8 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     const decoder: ClientDecoder = new ClientDecoder({
       connectRequest: (request) => {
         [hello, restoredIn] = [this.#helloOf(host, request), this.#restoredIn];
-        contact = this.contacts.open(host, hello.session, hello.timeout, () => decoder.isMidRequest);
+        const partial = new PartialRequest(decoder, serverEnd, this.#setup.now);
+        contact = this.contacts.open(host, hello.session, hello.timeout, partial);
       },
       connectResponse: (response) => {
         if (hello === undefined) return;

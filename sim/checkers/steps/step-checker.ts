@@ -89,7 +89,7 @@ export function listen(network: Tappable, sessions: SessionSteps, peers?: PeerSt
   const decoderOf = (end: TappedEnd, to: string): Decoder | undefined => {
     if (serverAt(end.to, "client") === undefined) return peers?.decoderOf(end, to);
     if (!isInitiator(end) || end.peer === undefined) return undefined;
-    const decoder = sessions.decoderOf(end.host.name, to);
+    const decoder = sessions.decoderOf(end.host.name, to, end.peer);
     decoders.set(end.peer, { accept: (bytes) => decoder.received(bytes) });
     return { accept: (bytes) => decoder.sent(bytes) };
   };

@@ -241,7 +241,11 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: {
       violates: "Z1",
       edits: [
-        { file: "sim/checkers/steps/contacts.js", find: "one.isMidRequest()", replace: "false" },
+        {
+          file: "sim/checkers/steps/contacts.js",
+          find: "one.partial.mayHaveRenewed(since, granted)",
+          replace: "false",
+        },
         { file: "sim/run/run-checkers.js", find: "8 * latency[1]", replace: "0" },
       ],
     },
