@@ -149,7 +149,7 @@ export class DiskTruth implements Checker {
     const state = this.#servers.of(host).files.get(normalize(file));
     return state !== undefined && state.isLinked && state.entries.some(({ end }) => end <= state.synced);
   }
-  /** The newest log file, and the end of its last readable entry. */
+  /** The path of the newest log, and the end of its last readable entry. */
   newestLogOf(host: string): { readonly file: string; readonly end: number } | undefined {
     let newest: FileState | undefined;
     for (const state of this.#servers.of(host).files.values()) {
@@ -158,7 +158,9 @@ export class DiskTruth implements Checker {
     }
     if (newest === undefined) return undefined;
     const { parsed, entries } = newest;
-    return { file: parsed.name.slice(parsed.name.lastIndexOf("/")), end: entries.at(-1)!.end };
+    for (const [file] of this.#filesOf(host, parsed.name))
+      if (normalize(file) === parsed.name) return { file, end: entries.at(-1)!.end };
+    return undefined;
   }
   /** The last txn in a snapshot or a log, durable or not; 0 if there is none. */
   lastOf(host: string): number {

@@ -216,6 +216,14 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
 
 /** Runs of a correct ensemble for which a checker reported a violation. The bug is the checker's. */
 export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
+  "corrupt-log-is-set-aside-under-its-name": {
+    bug: patch(
+      "D9",
+      "sim/checkers/log-corruption.js",
+      "name.endsWith(log.file)",
+      'name.endsWith(log.file.split("/").at(-1))',
+    ),
+  },
   "expiry-is-committed-after-an-accepted-loss": {
     bug: patch("E2", "sim/checkers/steps/zab-steps.js", "«this.isOff» ? zxid <= applied", "false"),
   },
