@@ -291,7 +291,10 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     );
   }
 
-  /** Waits until the server has applied all that the leader had committed, so that the next read is not stale. */
+  /**
+   * Waits until the server has applied all committed writes, so that the next read is linearizable. With a leader that
+   * runs Apache, or Vivarium 0.8.0 or earlier, that read can be stale just after a failover.
+   */
   sync(path: string, options?: CallOptions): Promise<void> {
     return this.#calls.request("sync", path, options, CALL_OPTIONS.call, () => operations.sync(path));
   }

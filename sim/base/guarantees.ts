@@ -187,12 +187,12 @@ export const GUARANTEES: readonly Guarantee[] = [
       {
         id: "late-expiry",
         title: "A dead session can outlive its timeout",
-        text: "Expiry can be a few ticks late, and needs a leader that can commit. Each new leader starts every timeout again, so repeated elections keep a dead client's nodes, even if the client was told that its session had expired. Close a session to release its nodes at once.",
+        text: "Expiry can be a few ticks late, and needs a leader that can commit. Each new leader starts every timeout again, so repeated elections keep a dead client's nodes. So does the restart of a standalone server, even if it had just told the client that its session had expired. Close a session to release its nodes at once.",
       },
       {
         id: "local-session",
         title: "Local sessions",
-        text: "With `localSessionsEnabled`, a session is known only to its server until it creates an ephemeral node. It ends at an election, at a restart of that server, or when its client changes servers. A standalone server with a full disk also opens local sessions. Be ready to open a new session and set its watches again.",
+        text: "With `localSessionsEnabled`, a session is known only to its server until it creates an ephemeral node. It ends at an election, at a restart of that server, or when its client changes servers. A standalone server with a full disk also opens local sessions. While only some members have that setting, and `localSessionsUpgradingEnabled` is off, a replaced leader can take a new global session for a local one, and refuse it. Be ready to open a new session and set its watches again.",
       },
       {
         id: "changed-timeout",

@@ -62,7 +62,7 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
     void sessions.set(session, { openedIn: Infinity, status: "open", ...sessions.get(session), password }),
 };
 
-/** The answer "session expired". A local session is known only to its own server. */
+/** The answer "session expired". A local session is known only to its own server (limit: local-session). */
 export const refuse: Action<Handshake, Sessions> = {
   name: "RefuseSession",
   guards: [

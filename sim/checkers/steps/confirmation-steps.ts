@@ -53,6 +53,7 @@ export class ConfirmationSteps {
     return reply.valid || this.#hasOnlyLocalSessions(link) ? undefined : request;
   }
 
+  /** No leader can have opened the session then (limit: local-session). */
   #hasOnlyLocalSessions({ term }: Link): boolean {
     const settings = this.#steps.setup.peerOf(term.leader)?.ensemble;
     return settings?.localSessionsEnabled === true && !settings.localSessionsUpgradingEnabled;

@@ -1,7 +1,7 @@
 /**
  * Takes the specification's action for each handshake of a client, and for each watch that it registers again. "Session
- * expired" needs a closeSession that was logged before it. The answer counts as unchecked if the server's role ends
- * first, or if a standalone server's disk has been full.
+ * expired" needs a closeSession that was committed before it. At a standalone server a logged one is enough, and the
+ * answer counts as unchecked if the server exits first, or if its disk has been full (limit: late-expiry).
  */
 import type { DiskOutcome, Millis, RoleName } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
@@ -72,7 +72,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   #restoredIn = 0;
   /** The last txn that was logged in each epoch. */
   readonly #logged = new Map<number, number>();
-  /** A session expires before its closeSession is committed. So a refusal is a step once its server has applied all that was logged then. */
+  /** A session expires before its closeSession is committed. So a standalone server's refusal is a step once it has applied all that was logged then. */
   readonly #refusals = new DefaultMap<string, { readonly after: number; readonly take: () => void }[]>(() => []);
   /** Standalone servers whose disk has been full. Sessions then expire without a txn. */
   readonly #cannotLog = new Set<string>();
@@ -254,6 +254,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
         if (this.#setup.hasClosed(host, hello.session)) this.#onClosing(host, hello.session);
         this.take(host, refuse, { hello, server }, () => [did]);
       };
+      if (!this.#setup.isStandalone(host)) return take();
       if (this.firstViolationOf(take) === undefined) return;
       if (this.#servingOf(host)?.until !== Infinity || this.#cannotLog.has(host))
         return void (this.unchecked ??= UNPROVEN_EXPIRY);

@@ -13,6 +13,7 @@ test.each([
   ["sync-in-local-session", "sync-not-confirmed"],
   ["sync-with-late-ping-answers", "sync-not-confirmed"],
   ["new-session-at-deposed-leader", "refusal-not-confirmed"],
+  ["expired-session-at-learner-of-deposed-leader", "refusal-not-confirmed"],
 ])("%s passes, and fails with the planted bug %s", (name, bug) => {
   expect(violationOf(read(name))).toBeUndefined();
   expect(violationOf(read(name), bug)).toBeDefined();
