@@ -41,7 +41,8 @@ interface Outcome {
  */
 export const zookeeper: Model<Nodes, ZooKeeperInput, ZooKeeperOutput> = {
   init: () => CanonicalMap.empty(textOfEntry),
-  step(nodes, input, output) {
+  step(nodes, input, recorded) {
+    const output = withCanonicalError(recorded);
     if (output?.error !== undefined && !ERRORS.includes(output.error)) return nodes;
     const outcome = apply(nodes, input);
     return output === undefined || agrees(output, outcome.answer) ? outcome.nodes : undefined;
@@ -55,6 +56,12 @@ export const zookeeper: Model<Nodes, ZooKeeperInput, ZooKeeperOutput> = {
   },
   complaint: nodeComplaint,
 };
+
+/** Libraries spell NONODE as NoNode, NO_NODE, NoNodeError or NoNodeException. */
+function withCanonicalError(output: ZooKeeperOutput | undefined): ZooKeeperOutput | undefined {
+  if (typeof output?.error !== "string" || ERRORS.includes(output.error)) return output;
+  return { ...output, error: output.error.toUpperCase().replace(/[^A-Z]|(ERROR|EXCEPTION)$/g, "") };
+}
 
 /** A node that exists before a history begins. */
 export interface InitialNode {

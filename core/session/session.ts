@@ -40,11 +40,3 @@ export function newSession(id: SessionId, timeout: Millis, local: boolean): Trac
     touchTimeout: 0,
   };
 }
-
-/**
- * For how long after its last contact with a quorum a server may take a global session for alive. The client may have been
- * silent for the other third. A leader pings twice in a tick, so a shorter lease would end in a healthy ensemble.
- */
-export function leaseOf(timeout: Millis, tickTime: Millis): Millis {
-  return Math.max(Math.floor((2 * timeout) / 3), tickTime);
-}

@@ -13,7 +13,6 @@ import type { ServerConfig } from "../../config.ts";
 import { CLOSE_GRACE_MAX } from "../../limits.ts";
 import type { Bugs } from "../../mutants.ts";
 import { NO_BUGS } from "../../mutants.ts";
-import { leaseOf } from "../../session/session.ts";
 import type { ClientLink } from "./connection.ts";
 import type { Audit } from "../../verify.ts";
 
@@ -94,8 +93,9 @@ export class SessionLeases {
     return this.#endOf(timeout) - cx.now;
   }
 
+  /** A leader pings twice in a tick, so a shorter lease would end in a healthy ensemble. */
   #endOf(timeout: Millis): Millis {
-    return this.#confirmedAt + leaseOf(timeout, this.#tickTime);
+    return this.#confirmedAt + Math.max(Math.floor((2 * timeout) / 3), this.#tickTime);
   }
 
   /** A local session that became global is watched only from its next packet on, so `links` must have none. */

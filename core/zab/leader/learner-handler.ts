@@ -371,7 +371,7 @@ export class Learners {
       case PacketType.request:
         return requests === undefined ? unexpected(link) : requests.onRequest(cx, link);
       case PacketType.revalidate:
-        return requests === undefined ? unexpected(link) : requests.onRevalidate(cx, link, this.quorumHeardAt(cx.now));
+        return requests === undefined ? unexpected(link) : requests.onRevalidate(cx, link);
       default:
         return unexpected(link);
     }

@@ -3,7 +3,7 @@
  * and touches (Java: LearnerHandler.run, cases REQUEST, REVALIDATE and PING; Leader.revalidateSession,
  * LearnerSyncRequest). Each method returns a reason if the connection must be closed.
  */
-import type { Context, Millis } from "../../actor.ts";
+import type { Context } from "../../actor.ts";
 import { invalid } from "../../base/invalid.ts";
 import { Reader } from "../../jute/reader.ts";
 import type { ServerState } from "../../pipeline/state.ts";
@@ -20,7 +20,7 @@ import {
 import type { Broadcast } from "./broadcast.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import type { LearnerTable } from "./learner-table.ts";
-import { forwardedRevalidationWaits } from "./revalidation.ts";
+import { revalidationWaits } from "./revalidation.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -67,12 +67,12 @@ export class LearnerRequests {
     }
   }
 
-  onRevalidate(cx: Context, link: LearnerLink, quorumHeardAt: Millis): string | undefined {
+  onRevalidate(cx: Context, link: LearnerLink): string | undefined {
     const asked = readRevalidate(link.stream.data);
     if (asked === undefined) return invalid(cx, "message", "its REVALIDATE packet cannot be decoded");
     const answer = (then: Context): void => this.#reopen(then, link, asked);
-    if (forwardedRevalidationWaits(this.#state, asked, link, cx.now - quorumHeardAt)) {
-      // A live session is renewed before it waits.
+    if (revalidationWaits(this.#state, asked.id, link)) {
+      // A live session is renewed before it waits behind another.
       this.#state.sessions.touchFromLearner(asked.id, asked.timeout, cx.now);
       this.#broadcast.barriers.add(cx, { kind: "revalidation", link, session: asked.id, answer });
     } else answer(cx);
