@@ -182,7 +182,7 @@ export const GUARANTEES: readonly Guarantee[] = [
       {
         id: "late-notice",
         title: "A client can learn late of its expiry",
-        text: "Until its server notices the expiry or times out, the client can still read its ephemeral node, although another client has taken its lock. Protect the resource with a fencing token.",
+        text: "Until its server notices the expiry or times out, the client can still read its ephemeral node, although another client has taken its lock. A follower or observer of a replaced leader even lets it resume the session. Protect the resource with a fencing token.",
       },
       {
         id: "late-expiry",

@@ -8,6 +8,8 @@ export interface Session {
   password: string | undefined;
   /** The epoch in which its createSession was committed. Infinity for a local session. */
   openedIn: number;
+  /** The epoch in which its closeSession was committed. */
+  closedIn?: number;
   /** From its createSession. */
   timeout?: number;
   /** `closing`: its client has asked to close it, but that is not committed. */
@@ -33,6 +35,7 @@ export interface Answering {
   readonly lastZxid: Zxid;
   readonly epoch: number;
   readonly isReadOnly: boolean;
+  readonly isLearner?: boolean;
   readonly timeouts: readonly [least: number, most: number];
 }
 
@@ -48,7 +51,10 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
       ({ hello, server }) => server.isReadOnly ? hello.allowsReadOnly === true : server.epoch > 0),
     needs("C3", "the server has every txn that the client has seen",
       ({ hello, server }) => hello.lastZxidSeen <= server.lastZxid),
-    needs("S1", "the session was not closed before the request", ({ hello }) => hello.before?.status !== "closed"),
+    // A deposed leader's own lease has ended by then, but its pings renew those of its learners (limit: late-notice).
+    needs("S1", "the session was not closed before the request",
+      ({ hello: { before }, server }) =>
+        before?.status !== "closed" || (server.isLearner === true && server.epoch < (before.closedIn ?? 0))),
     expects("Z1", "a client resumes the session that it names, with its password",
       ({ hello, session, password }) =>
         hello.session === 0n || (session === hello.session && hello.password === (hello.before?.password ?? password))),

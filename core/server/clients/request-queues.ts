@@ -74,6 +74,8 @@ export class RequestQueues {
     for (let i = 0; i < link.parked.length; i++) {
       const request = link.parked.at(i)!;
       if (!request.done && isAnsweredHere(request)) this.#flow.finish(request);
+      // A sync may wait long for a quorum, and only its reply needs the body.
+      if (request.type === OpCode.sync) request.body = undefined;
     }
     link.parked.clear();
   }

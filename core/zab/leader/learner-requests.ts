@@ -4,12 +4,12 @@
  * LearnerSyncRequest). Each method returns a reason if the connection must be closed.
  */
 import type { Context } from "../../actor.ts";
+import type { SessionId } from "../../base/ids.ts";
 import { invalid } from "../../base/invalid.ts";
 import { Reader } from "../../jute/reader.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import { Request } from "../../pipeline/request.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
-import type { Touch } from "../../protocol/quorum-packets.ts";
 import {
   REQUEST_HEAD_BYTES,
   readRequestHead,
@@ -20,7 +20,7 @@ import {
 import type { Broadcast } from "./broadcast.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import type { LearnerTable } from "./learner-table.ts";
-import { revalidationWaits } from "./revalidation.ts";
+import { awaitsEarlierAnswers, revalidationWaits } from "./revalidation.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -70,18 +70,24 @@ export class LearnerRequests {
   onRevalidate(cx: Context, link: LearnerLink): string | undefined {
     const asked = readRevalidate(link.stream.data);
     if (asked === undefined) return invalid(cx, "message", "its REVALIDATE packet cannot be decoded");
-    const answer = (then: Context): void => this.#reopen(then, link, asked);
-    if (revalidationWaits(this.#state, asked.id, link)) {
-      // A live session is renewed before it waits behind another.
-      this.#state.sessions.touchFromLearner(asked.id, asked.timeout, cx.now);
-      this.#broadcast.barriers.add(cx, { kind: "revalidation", link, session: asked.id, answer });
-    } else answer(cx);
+    const { id, timeout } = asked;
+    const reopen = ({ now }: Context): boolean =>
+      this.#state.sessions.reopen(id, Math.max(0, timeout), link.owner, now);
+    const wait = (answer: (then: Context) => void): void =>
+      this.#broadcast.barriers.add(cx, { kind: "revalidation", link, session: id, answer });
+    if (revalidationWaits(this.#state, id)) {
+      // The session may be valid by then, if it was local to another server.
+      wait((then) => this.#reply(then, link, id, reopen(then)));
+      return undefined;
+    }
+    // Decided now, because a close that is proposed during the wait may never be committed.
+    const valid = reopen(cx);
+    if (awaitsEarlierAnswers(link)) wait((then) => this.#reply(then, link, id, valid));
+    else this.#reply(cx, link, id, valid);
     return undefined;
   }
 
-  /** A session that was unknown when the learner asked may be valid by now, if it was local to another server. */
-  #reopen(cx: Context, link: LearnerLink, { id, timeout }: Touch): void {
-    const valid = this.#state.sessions.reopen(id, Math.max(0, timeout), link.owner, cx.now);
+  #reply(cx: Context, link: LearnerLink, id: SessionId, valid: boolean): void {
     const w = this.#table.packet();
     this.#state.stats.count("revalidate_count");
     writeRevalidateReply(w, id, valid);

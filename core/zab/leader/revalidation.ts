@@ -5,16 +5,15 @@ import type { LearnerLink } from "./learner-link.ts";
 
 /**
  * A later leader may have opened a session that this one does not know, and may keep one whose closeSession is not
- * committed. `link` is the learner that asks, if any.
+ * committed.
  */
-export function revalidationWaits(state: ServerState, session: SessionId, link?: LearnerLink): boolean {
+export function revalidationWaits(state: ServerState, session: SessionId): boolean {
   if (state.bugs.refusalNotConfirmed) return false;
-  if (link !== undefined && awaitsEarlierAnswers(link)) return true;
   return !state.sessions.isLive(session) && mayHaveGlobalSessions(state);
 }
 
 /** Apache's follower may relay the REVALIDATEs of observers, and loses an answer that is out of order (ObserverMaster). */
-function awaitsEarlierAnswers({ isVivarium, observer, waitingRevalidations }: LearnerLink): boolean {
+export function awaitsEarlierAnswers({ isVivarium, observer, waitingRevalidations }: LearnerLink): boolean {
   return !isVivarium && !observer && waitingRevalidations > 0;
 }
 

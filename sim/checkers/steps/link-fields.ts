@@ -112,7 +112,7 @@ export class LinkFields {
         const { session, valid } = packets.readRevalidateReply(data)!;
         // Only a refusal waits, so a valid session may overtake others.
         const at = this.#revalidating.indexOf(session);
-        if (at < 0 || (at > 0 && !valid)) return "a leader answers each REVALIDATE once, and refuses in order";
+        if (at < 0) return "a leader answers each REVALIDATE once";
         this.#revalidating.splice(at, 1);
         for (const one of this.#sessions.contacts.of(link.learner.name))
           one.isValidated ||= valid && one.session === session;

@@ -110,7 +110,11 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   }
 
   onSessionClosed(host: string, id: bigint): void {
-    if (this.#trustedIn(host) !== undefined) this.#sessionOf(id).status = "closed";
+    const epoch = this.#trustedIn(host);
+    if (epoch === undefined) return;
+    const session = this.#sessionOf(id);
+    session.status = "closed";
+    session.closedIn = Math.min(session.closedIn ?? epoch, epoch);
   }
 
   /** The epoch of a server that is serving, and so applies nothing but committed txns. Its sessions become the state. */
@@ -246,6 +250,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       lastZxid: found.tree.shownZxid,
       epoch,
       isReadOnly,
+      isLearner: !leads && !isReadOnly,
       timeouts: [minSessionTimeout, maxSessionTimeout],
     };
     if (timeOut <= 0) {

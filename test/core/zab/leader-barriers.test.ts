@@ -172,6 +172,15 @@ describe("a session that a client resumes", () => {
     expect(readRevalidateReply(one.lastData)).toEqual(last);
   });
 
+  test("a close that is proposed while a live session waits for its turn does not refuse it", () => {
+    const { bench, one, two } = withBoth({ voters: FIVE }, { isVivarium: false });
+    revalidate(one, UNKNOWN);
+    revalidate(one, LOCAL_SESSION);
+    submit(bench, OpCode.closeSession, () => {});
+    for (const token of ["0:1", "0:2"]) for (const learner of [one, two]) answerPing(learner, token);
+    expect(readRevalidateReply(one.lastData)).toEqual({ session: LOCAL_SESSION, valid: true });
+  });
+
   test("waiting refusals cost no learner its connection, and end with the role", () => {
     const { bench, one } = withBoth({ voters: FIVE });
     one.say((w) => {

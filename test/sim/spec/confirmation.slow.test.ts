@@ -13,13 +13,18 @@ test.each([
   ["sync-in-local-session", "sync-not-confirmed"],
   ["sync-with-late-ping-answers", "sync-not-confirmed"],
   ["new-session-at-deposed-leader", "refusal-not-confirmed"],
-  ["expired-session-at-learner-of-deposed-leader", "refusal-not-confirmed"],
 ])("%s passes, and fails with the planted bug %s", (name, bug) => {
   expect(violationOf(read(name))).toBeUndefined();
   expect(violationOf(read(name), bug)).toBeDefined();
 });
 
-test.each(["sync-before-own-write", "sync-needs-no-disk"])("%s passes", (name) => {
+test.each([
+  "sync-before-own-write",
+  "sync-needs-no-disk",
+  "expired-session-at-learner-of-deposed-leader",
+  "resume-with-slow-voters",
+  "expiry-during-resume",
+])("%s passes", (name) => {
   expect(violationOf(read(name))).toBeUndefined();
 });
 
