@@ -13,6 +13,8 @@ export interface Seeds {
   readonly first: number;
   /** The number of seeds. */
   readonly count: number;
+  /** As in `simulate`: with `"apache"`, the simulated servers give only the guarantees of Apache ZooKeeper. */
+  readonly target?: "apache" | undefined;
 }
 
 /** A failed run of a mode. */
@@ -23,9 +25,20 @@ export interface Failure {
   readonly violation: Violation;
 }
 
+export function withTarget(mode: Mode, target: Seeds["target"]): Mode {
+  if (target === undefined) return mode;
+  if (target !== "apache") throw new TypeError(`torture: target is ${JSON.stringify(target)}; expected "apache"`);
+  return { ...mode, plan: { ...mode.plan, target } };
+}
+
 /** Runs `test` for each seed. Resolves with the first failure, or undefined if all pass. Deterministic. */
-export async function torture({ plan }: Mode, test: ModeTest, { first, count }: Seeds): Promise<Failure | undefined> {
-  warnOfMissingPlan(plan);
+export async function torture(
+  mode: Mode,
+  test: ModeTest,
+  { first, count, target }: Seeds,
+): Promise<Failure | undefined> {
+  warnOfMissingPlan(mode.plan);
+  const { plan } = withTarget(mode, target);
   validateSeeds(first, count);
   for (let seed = first; seed < first + count; seed++) {
     const { violation } = await runOnce({ ...plan, seed }, checkedTest(test));
@@ -34,8 +47,14 @@ export async function torture({ plan }: Mode, test: ModeTest, { first, count }: 
   return undefined;
 }
 
-/** Runs one seed and resolves with its timeline as text. */
-export async function timelineOfSeed({ plan, title }: Mode, test: ModeTest, seed: number): Promise<string> {
+/** Runs one seed and resolves with its timeline as text. Pass the same `target` as to {@link torture}. */
+export async function timelineOfSeed(
+  mode: Mode,
+  test: ModeTest,
+  seed: number,
+  { target }: Pick<Seeds, "target"> = {},
+): Promise<string> {
+  const { plan, title } = withTarget(mode, target);
   const recorder = new Recorder();
   const outcome = await runOnce({ ...plan, seed }, checkedTest(test), recorder);
   return recorder.report(undefined, title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) })

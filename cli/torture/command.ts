@@ -43,6 +43,7 @@ export function register(command: Command): void {
         .argParser(whole(0))
         .default(availableParallelism(), "all"),
     )
+    .addOption(new Option("--target <servers>", "simulate the weaker guarantees of these servers").choices(["apache"]))
     .option("--story, --timeline", "print the timeline of each failed run, including the naive client's")
     .addHelpText(
       "after",
@@ -76,6 +77,7 @@ function modes(text: string): readonly Mode[] {
 export async function runTorture(options: TortureOptions, terminal: Terminal): Promise<number> {
   const { only = MODES, workers, ...trials } = options;
   const { client: file, seeds } = trials;
+  const target = trials.target === undefined ? "" : ` --target ${trials.target}`;
   let client: Adapter;
   try {
     client = await loadAdapter(file);
@@ -101,7 +103,7 @@ export async function runTorture(options: TortureOptions, terminal: Terminal): P
     );
     for (const timeline of timelines) print(`\n${timeline}\n`);
     for (const page of pages) print(`    ${page}`);
-    const again = `npx vivarium torture${file === undefined ? "" : ` --client ${quoted(file)}`} --only ${number}`;
+    const again = `npx vivarium torture${file === undefined ? "" : ` --client ${quoted(file)}`}${target} --only ${number}`;
     const explain = ({ seed, violation }: Failure, who: string): void => {
       const { invariant, what } = wordingOf(reworded(violation));
       const reason = what.replace(/\s*\n\s*/g, " ");

@@ -7,7 +7,7 @@ import path from "node:path";
 import { importUserModule } from "../options/user-module.ts";
 import type { Adapter, Failure } from "../../torture/index.ts";
 import { MODES, timelineOfSeed, torture, VIVARIUM } from "../../torture/index.ts";
-import { draw } from "../../torture/torture.ts";
+import { draw, withTarget } from "../../torture/torture.ts";
 import { freeStem } from "../../net/output-file.ts";
 import { RUN_PAGE } from "../options/output-kinds.ts";
 
@@ -18,6 +18,7 @@ export interface Trials {
   readonly seeds: number;
   readonly from: number;
   readonly timeline?: true;
+  readonly target?: "apache";
 }
 
 export interface Trial extends Trials {
@@ -41,8 +42,15 @@ export async function work(trial: Trial): Promise<Verdict> {
   return tryClient(await loadAdapter(trial.client), trial.number, trial);
 }
 
-export async function tryClient(client: Adapter, number: number, { seeds, from, timeline }: Trials): Promise<Verdict> {
-  const mode = MODES.find((one) => one.number === number)!;
+export async function tryClient(
+  client: Adapter,
+  number: number,
+  { seeds, from, timeline, target }: Trials,
+): Promise<Verdict> {
+  const mode = withTarget(
+    MODES.find((one) => one.number === number)!,
+    target,
+  );
   const naive = mode.naive(client);
   const careful = mode.careful(client);
   const naiveFailure = portable(await torture(mode, naive, { first: from, count: NAIVE_SEEDS }));

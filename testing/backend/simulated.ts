@@ -2,7 +2,8 @@
 import type { Actor, Address, Context, Millis, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
-import type { Mutants } from "../../core/mutants.ts";
+import type { Bugs } from "../../core/mutants.ts";
+import { bugsOf, NO_BUGS } from "../../core/mutants.ts";
 import { PeerActor } from "../../core/server/peer/peer.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
@@ -16,6 +17,7 @@ import type { ClockProfile } from "../../sim/world/host/clock.ts";
 import { STEADY_CLOCK } from "../../sim/world/host/clock.ts";
 import type { Exit } from "../../sim/world/host/types.ts";
 import type { SimHost } from "../../sim/world/host/host.ts";
+import { LIKE_APACHE } from "./apache.ts";
 import type { Boot, Backend, ServerWatch } from "./backend.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Origin } from "../../core/pipeline/request.ts";
@@ -37,12 +39,18 @@ import type { FaultLog } from "../../sim/faults/fault-log.ts";
 const SERVER_DELAY: Micros = 100_000;
 const SETTLED_WITHIN: Millis = 10_000;
 const EVENTS_MAX = 3_000_000;
-const UNCONFIRMED: Mutants = new Set(["sync-not-confirmed", "refusal-not-confirmed"]);
+const UNCONFIRMED: Bugs = bugsOf(new Set(["sync-not-confirmed", "refusal-not-confirmed"]));
 
 export interface BackendOptions {
   readonly seed: number;
   /** The number of voters. Default 3. */
   readonly servers?: number;
+  /**
+   * Set it to `"apache"` if your code runs against Apache ZooKeeper. The simulated servers then give only Apache's
+   * guarantees, and generated faults aim at the differences: see docs/testing/apache.md. Unless `ensemble` sets it,
+   * `syncLimit` becomes 2.5 times the longest session, up to 10 s, and at least 5 ticks.
+   */
+  readonly target?: "apache" | undefined;
   /** Keys of zoo.cfg, as numbers and booleans. By default `tickTime` is 100 and `maxSessionTimeout` 2000. */
   readonly config?: Partial<ServerConfig>;
   /** Settings that only ensembles have, such as `localSessionsEnabled`. */
@@ -84,7 +92,7 @@ export class SimulatedBackend implements Backend {
   constructor(options: BackendOptions) {
     const { seed, latencies, servers = 3, config, ensemble, names, listeners = [], earlierTcp = false } = options;
     const clock = (this.#clock = { ...STEADY_CLOCK, wallOrigin: options.wallOrigin ?? STEADY_CLOCK.wallOrigin });
-    const planted = options.answersUnconfirmed ? { mutants: UNCONFIRMED } : {};
+    const planted = plantedFor(options);
     this.#ensemble = new Ensemble({
       clockOf: () => clock,
       seed,
@@ -94,7 +102,7 @@ export class SimulatedBackend implements Backend {
       listeners,
       ...(config && { config }),
       ...(ensemble && { ensemble }),
-      boot: (options, bootSeed) => new PeerActor(options, bootSeed, planted),
+      boot: (options, bootSeed) => new PeerActor(options, bootSeed, { planted }),
       onExit: (host, exit) => this.#onExit(host, exit),
     });
     for (const [file, bytes] of options.serverFiles ?? [])
@@ -214,6 +222,11 @@ export class SimulatedBackend implements Backend {
     const actor = this.#ensemble.host(name).actor as PeerActor | undefined;
     return actor?.database?.tree;
   }
+}
+
+function plantedFor({ target, answersUnconfirmed }: BackendOptions): Bugs {
+  if (target === "apache") return LIKE_APACHE;
+  return answersUnconfirmed ? UNCONFIRMED : NO_BUGS;
 }
 
 class SimulatedProcessHost implements ProcessHost {

@@ -9,6 +9,8 @@ export interface Site {
   readonly type: PointType;
   readonly process: string;
   readonly peer: string | undefined;
+  /** The server of the point's message, or else the one to which the process is connected. */
+  readonly server: () => string | undefined;
   /** The point is the request or reply of a write. */
   readonly isWrite: boolean;
   /** The servers to which the processes under test are connected. */
@@ -20,6 +22,7 @@ export interface Site {
   /** The longest session timeout of any process. */
   readonly longestSession: Millis;
   readonly handlesSigterm: boolean;
+  readonly target?: "apache" | undefined;
 }
 
 interface PointFault {
@@ -38,6 +41,8 @@ interface PointFault {
 const RESTART: Millis = 50;
 /** The delay of a lagging follower. It is below the default `syncLimit`, so that the follower keeps serving. */
 const LAG: Millis = 350;
+/** Covers the random delays of a client before two attempts to connect. */
+const RECONNECT_DELAYS: Millis = 320;
 
 const hasSession = ({ session }: Site): boolean => session !== undefined;
 const cut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, to: peer!, how: "reset" });
@@ -49,6 +54,51 @@ const followersOf = ({ servers, leader }: Site): string[] =>
 /** A follower at which a client can miss the write: it has a client, and is not the writer's server. */
 const readersServer = (site: Site): string | undefined =>
   site.serversInUse().find((server) => server !== site.peer && followersOf(site).includes(server));
+
+const othersOf = ({ servers, server }: Site): string[] => servers.filter((other) => other !== server());
+/** The other servers are a quorum without it. */
+const isAtApacheFollower = (site: Site): boolean =>
+  site.target === "apache" &&
+  hasSession(site) &&
+  site.servers.length > 2 &&
+  followersOf(site).includes(site.server() ?? "");
+
+const hasAllClients = ({ serversInUse, server }: Site): boolean =>
+  serversInUse().length > 1 && serversInUse().every((one) => one === server());
+
+/** These do harm only on Apache's servers. */
+const APACHE_FAULTS: Readonly<Record<string, PointFault>> = {
+  "stranded-follower": {
+    kinds: ["partition"],
+    endsSession: true,
+    weights: { written: 2, read: 1, idle: 4, send: 2, step: 6 },
+    // Another process needs a healthy server, to take over.
+    applies: (site) => isAtApacheFollower(site) && !hasAllClients(site),
+    records: (site) => [isolate(site.server()!, othersOf(site), pastExpiry(site))],
+  },
+  "late-write": {
+    kinds: ["block", "cut", "refuse"],
+    weights: { request: 3 },
+    applies: (site) => site.isWrite && isAtApacheFollower(site),
+    records(site) {
+      // The client returns to the follower, waits there for a third of its session, and then resumes it elsewhere.
+      const attempt = Math.ceil(site.session! / 3);
+      const refuse = (host: string): Fault => ({
+        kind: "refuse",
+        host,
+        port: "client",
+        how: "refused",
+        lasts: attempt,
+      });
+      return [
+        { kind: "block", from: site.peer!, to: site.leader!, lasts: attempt + RECONNECT_DELAYS },
+        ...othersOf(site).map(refuse),
+        { kind: "cut", from: site.process, to: site.peer!, how: "half" },
+      ];
+    },
+  },
+};
+export const APACHE_FAULT_NAMES: readonly string[] = Object.keys(APACHE_FAULTS);
 
 /** The faults by name. Where the `vivarium chaos` command has one of them, it uses the same name (real/chaos/faults.ts). */
 const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
@@ -118,6 +168,7 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
     applies: ({ handlesSigterm }) => handlesSigterm,
     records: ({ process }) => [{ kind: "stop", host: process }],
   },
+  ...APACHE_FAULTS,
 };
 const ROWS = Object.entries(POINT_FAULTS);
 

@@ -108,6 +108,7 @@ export async function explain(
       test: name,
       property: violation.property,
       seed,
+      ...(plan.target !== undefined && { target: plan.target }),
       drawn,
       ...(plan.learnedPeriod !== undefined && { learnedPeriod: plan.learnedPeriod }),
       ...values,

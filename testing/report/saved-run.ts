@@ -14,7 +14,7 @@ import type { PlannedFault } from "../faults/faults.ts";
 import { EXPLAINED } from "../findings/hidden-errors.ts";
 import type { Outcome } from "../run/run.ts";
 import type { Violation } from "../base/violation.ts";
-import { exactly, millis, natural, plain, read, text, whole } from "../../sim/base/schema.ts";
+import { exactly, millis, natural, oneOf, plain, read, text, whole } from "../../sim/base/schema.ts";
 import { execute } from "../../sim/run/execute.ts";
 import { noProbes } from "../../sim/run/probe-runner.ts";
 import { plannedFaultSchema } from "../faults/validate.ts";
@@ -34,6 +34,7 @@ export interface SavedRun {
   /** The violated property. */
   readonly property: string;
   readonly seed: number;
+  readonly target?: "apache" | undefined;
   /** The faults were generated, so their triggers become active only when the first process starts. */
   readonly drawn?: boolean;
   /** The fault period that the search chose in place of the default. */
@@ -61,6 +62,7 @@ const SCHEMA = exactly({
   test: text,
   property: text,
   seed: whole,
+  target: v.exactOptional(oneOf(["apache"])),
   drawn: v.exactOptional(v.boolean()),
   foundWith: v.exactOptional(v.array(plannedFaultSchema)),
   shrinkRuns: v.exactOptional(natural),

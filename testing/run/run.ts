@@ -18,6 +18,7 @@ import { reportExcused } from "./giving-up.ts";
 import { reportUnfinished } from "./unfinished.ts";
 import { armSchedule, isDrawn } from "./schedule.ts";
 import { catchUncaught } from "../runtime/uncaught.ts";
+import { syncLimitLikeApache } from "../backend/apache.ts";
 import { SimulatedBackend } from "../backend/simulated.ts";
 import type { Violation } from "../base/violation.ts";
 import { LIVENESS } from "../base/violation.ts";
@@ -242,5 +243,6 @@ export function withServerSettings(plan: RunPlan): RunPlan {
     ...(drawn && !keepsContainers && { containerCheckInterval }),
     ...plan.config,
   };
-  return { ...plan, config };
+  if (plan.target !== "apache") return { ...plan, config };
+  return { ...plan, config, ensemble: { syncLimit: syncLimitLikeApache(config), ...plan.ensemble } };
 }

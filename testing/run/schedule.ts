@@ -142,6 +142,8 @@ function siteOf(runner: Runner, { process }: CallPoint, { type, peer, call }: Pa
     type,
     process,
     peer,
+    server: () =>
+      peer !== undefined && runner.servers.includes(peer) ? peer : supervisor.process.actor!.calls.servers.at(-1),
     isWrite: call?.isWrite === true,
     serversInUse: () =>
       runner.supervisors.flatMap(({ process: { name, actor } }) =>
@@ -151,6 +153,7 @@ function siteOf(runner: Runner, { process }: CallPoint, { type, peer, call }: Pa
     leader: runner.leader,
     session: supervisor.longestSession,
     longestSession: longest,
+    target: runner.plan.target,
     handlesSigterm: supervisor.process.actor!.events.listenerCount("SIGTERM") > 0,
   };
 }

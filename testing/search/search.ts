@@ -24,6 +24,7 @@ import type { Race } from "./races.ts";
 import { findRaces, RaceQueue } from "./races.ts";
 import type { ProcessPoint, RunSearch } from "../faults/run-search.ts";
 import { RunWarnings } from "../warnings/collect.ts";
+import { ApacheTargets } from "./apache-targets.ts";
 import { planEnsembleOutages } from "./ensemble-outages.ts";
 import type { Limits } from "./ensemble-outages.ts";
 
@@ -68,6 +69,8 @@ const STRATEGIES = [
 const PROBE_EVERY = 2 * STRATEGIES.length;
 /** Outages of the ensemble are slow, so they come last in each hundred runs, and get a twelfth of them. */
 const ROUND = 100;
+/** With `target: "apache"`, one run in this many has one of its faults. Each strategy gives up the same share. */
+const APACHE_EVERY = 5;
 
 export class Search {
   readonly warnings: RunWarnings = new RunWarnings();
@@ -81,6 +84,9 @@ export class Search {
   #probed: Probed = { points: [], races: [], lateKinds: 0, again: { seed: 0 }, hash: 0 };
   /** The points of the current run at which a fault could strike. */
   readonly #passed: ProcessPoint[] = [];
+  /** Those of them that it passed before any fault. */
+  readonly #passedFresh: ProcessPoint[] = [];
+  readonly #apacheTargets = new ApacheTargets();
   #clock: ClockSteps | undefined;
   #clockSteps = 0;
   #everydayEvents = 0;
@@ -154,7 +160,7 @@ export class Search {
         yield* this.#outages.run(this.#lasting());
         continue;
       }
-      const run = { seed, ...this.#lasting(), ...(isGenerated && this.#plan(strategy)) };
+      const run = { seed, ...this.#lasting(), ...(isGenerated && (this.#planForApache(nth) ?? this.#plan(strategy))) };
       const outcome = yield run;
       const { hash, faults } = outcome;
       if (isGenerated) this.#learn(run.seed, outcome);
@@ -199,6 +205,22 @@ export class Search {
       prng.chance(3, 4) ? (first, next) => !keepsSession(first) || keepsSession(next) : undefined,
     );
     return atPoints(this.#chooser(aim, prng.chance(1, 3) ? delays.afterFaults() : delays.observe()));
+  }
+
+  /** Undefined without that option, because no point then has those faults. */
+  #planForApache(nth: number): Partial<NextRun> | undefined {
+    if (nth % APACHE_EVERY !== 2 || this.#options.count < PLANNED_FROM) return undefined;
+    const target = this.#apacheTargets.take();
+    if (target === undefined) return undefined;
+    const observe = this.#planner.observe();
+    const aim = (point: ProcessPoint, state: RunState): string | undefined => {
+      observe(point, state);
+      if (state !== "fresh" || !isSamePoint(target.when, point.when) || !point.faults.includes(target.fault))
+        return undefined;
+      this.#planner.countTried(point.kind, target.fault);
+      return target.fault;
+    };
+    return { seed: target.seed, search: { draws: "nothing", choose: this.#chooser(aim, this.#delays.observe()) } };
   }
 
   #planOutages(): NextRun[] {
@@ -249,6 +271,7 @@ export class Search {
   }
 
   #learn(seed: number, outcome: Outcome): void {
+    for (const point of this.#passedFresh.splice(0)) this.#apacheTargets.add(seed, point);
     this.#horizon.learn(outcome.coverage.timing);
     if (this.#options.kinds.includes("partition")) this.#outages.learn(seed, outcome, this.#horizon.period);
   }
@@ -265,6 +288,7 @@ export class Search {
     const prng = this.#prng;
     return (point, state) => {
       if (state !== "closed") this.#passed.push(point);
+      if (state === "fresh") this.#passedFresh.push(point);
       const fault = chooseFault(point, state);
       if (fault === undefined) return chooseDelay(point, state);
       if (fault !== "crash" || !(restartsLate || prng.chance(1, 4))) return point.scheduleOf(fault);

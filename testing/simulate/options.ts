@@ -1,7 +1,7 @@
 /** Validates the test kit's arguments. In JavaScript, a misspelled option could make a test pass without testing anything. */
 import { types } from "node:util";
 import * as v from "valibot";
-import { KINDS_BY_NAME } from "../faults/point-faults.ts";
+import { APACHE_FAULT_NAMES, KINDS_BY_NAME } from "../faults/point-faults.ts";
 import type { Millis } from "../../core/actor.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
@@ -136,6 +136,7 @@ const OPTIONS = {
   faultPeriod: v.exactOptional(lasting),
   troubleFor: v.exactOptional(lasting),
   doneWithin: v.exactOptional(lasting),
+  target: v.exactOptional(oneOf(["apache"])),
   servers: v.exactOptional(count),
   config: v.exactOptional(SERVER_SETTINGS.schema),
   ensemble: v.exactOptional(ENSEMBLE_SETTINGS.schema),
@@ -172,6 +173,9 @@ export function validateOptions(options: SimulateOptions, body: unknown, faultPe
     throw refuse("exhaustive generates the faults: omit the option faults, or list kinds in it");
   if ((parsed.nearRegressions ?? 0) > 0 && parsed.regressions === undefined)
     throw refuse("nearRegressions needs the option regressions");
+  const ofApache = APACHE_FAULT_NAMES.find((name) => parsed.faults?.includes(name));
+  if (ofApache !== undefined && parsed.target === undefined)
+    throw refuse(`the fault ${ofApache} needs target: "apache"`);
   const healAt = parsed.faultPeriod ?? parsed.troubleFor ?? scaled(faultPeriod, parsed);
   for (const [i, fault] of (parsed.faults ?? []).entries()) {
     if (typeof fault === "string" || !("at" in fault.when) || fault.when.at < healAt) continue;

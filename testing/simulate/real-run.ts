@@ -39,6 +39,8 @@ export async function simulateForReal(
   { seeds, coverage, ...options }: RealRuns,
 ): Promise<void> {
   const leftOut = new Set<string>();
+  if (plan.target === "apache" && options.kind !== "apache")
+    leftOut.add('the behaviours of target: "apache", which need VIVARIUM_REAL=apache');
   try {
     for (const seed of seeds) {
       const body = await bodyFor(seed);

@@ -48,6 +48,7 @@ function worldOf(saved: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
   const mayBeExcused = isOfWarning(saved) || isOfOtherBuild(saved);
   return {
     learnedPeriod,
+    target: saved.target,
     fatalError: property === EXPLAINED ? failure?.what : undefined,
     recorded: failure !== undefined && mayBeExcused ? { property, at: failure.at } : undefined,
     jobsOnly: version === 1,

@@ -60,7 +60,7 @@ export async function runAll<Values>(
     const result = await runSeed({ ...plan, ...next.value }, subject, observers, { mayShrink, spend: limit.spend });
     // An example of a fast-check property has values that the kit cannot save.
     const isSaved = result.outcome.violation === undefined && !isExample;
-    const save = (stop: ReplayStop): string => saveWarning(test, { seed, learnedPeriod }, result, stop);
+    const save = (stop: ReplayStop): string => saveWarning(test, { ...plan, seed, learnedPeriod }, result, stop);
     coverage.add(result.outcome.coverage, isSaved ? save : () => `It occurred with seed ${seed}.`);
     if (result.outcome.violation !== undefined)
       throw await report(test, { ...plan, seed, learnedPeriod }, result, nameOf(nth));
@@ -136,7 +136,7 @@ function describeCutShort(values: boolean, faults: boolean): string[] {
 /** Returns the sentences that end the warning. The run is not repeated or shrunk, since the test may count its runs. */
 function saveWarning<Values>(
   { name, origin, subject: { source, example }, keep }: Test<Values>,
-  { seed, learnedPeriod }: Pick<RunPlan, "seed" | "learnedPeriod">,
+  { seed, learnedPeriod, target }: Pick<RunPlan, "seed" | "learnedPeriod" | "target">,
   { values, outcome }: Found<Values>,
   { property, what, at = outcome.lasted }: ReplayStop,
 ): string {
@@ -148,6 +148,7 @@ function saveWarning<Values>(
       test: name,
       property,
       seed,
+      ...(target !== undefined && { target }),
       drawn: outcome.drawn,
       ...(learnedPeriod !== undefined && { learnedPeriod }),
       ...(encoded === undefined ? again : { values: encoded }),

@@ -5,7 +5,7 @@ import type { KnownFinding } from "../base/known.ts";
 import type { RunSearch } from "../faults/run-search.ts";
 import type { BackendOptions } from "../backend/simulated.ts";
 
-export interface RunOptions extends Pick<BackendOptions, "servers" | "config" | "ensemble" | "names"> {
+export interface RunOptions extends Pick<BackendOptions, "servers" | "target" | "config" | "ensemble" | "names"> {
   /**
    * An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`.
    *

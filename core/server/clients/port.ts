@@ -120,7 +120,7 @@ export class ClientPort implements ConnectionControl {
     this.#clientAuth = new ClientAuth(config.auth, auth, stats, replies, this);
     this.#turns = new Turns(limits);
     this.#output = new ClientOutput(limits, replies, (cx, link) => this.#resume(cx, link, Hold.drain));
-    this.#timeouts = new ClientTimeouts(config, this.#output);
+    this.#timeouts = new ClientTimeouts(config, this.#output, bugs);
     this.#requests = new ClientRequests(
       config,
       this.#clientAuth,

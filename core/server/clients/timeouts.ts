@@ -8,6 +8,7 @@ import type { Context, Millis } from "../../actor.ts";
 import { Buckets } from "../../base/buckets.ts";
 import type { ServerConfig } from "../../config.ts";
 import type { Limits } from "../../limits.ts";
+import type { Bugs } from "../../mutants.ts";
 import type { SessionTracker } from "../../session/tracker.ts";
 import type { ClientLink } from "./connection.ts";
 import type { ClientOutput } from "./output.ts";
@@ -22,6 +23,7 @@ export class ClientTimeouts {
   /** Set while the server serves. */
   sessions: SessionTracker | undefined;
   readonly #output: ClientOutput;
+  readonly #bugs: Bugs;
   /** A little longer than the time between a leader's pings, so that a member needs no timer of its own. */
   readonly #interval: Millis;
   readonly #gapMax: Millis;
@@ -31,9 +33,10 @@ export class ClientTimeouts {
   readonly #paused = new Set<ClientLink>();
   #renewPausedAt: Millis = Infinity;
 
-  constructor({ tickTime, sessionlessCnxnTimeout, limits }: ServerConfig, output: ClientOutput) {
+  constructor({ tickTime, sessionlessCnxnTimeout, limits }: ServerConfig, output: ClientOutput, bugs: Bugs) {
     this.idle = new Buckets(sessionlessCnxnTimeout);
     this.#output = output;
+    this.#bugs = bugs;
     this.#crossed = limits?.crossed;
     this.#interval = Math.ceil(0.6 * tickTime);
     this.#gapMax = Math.max(tickTime, this.#interval + LATENESS_MIN);
@@ -64,7 +67,7 @@ export class ClientTimeouts {
   onEvent(cx: Context, server: { readonly serving: boolean }): void {
     const gap = cx.now - this.#lastEventAt;
     this.#lastEventAt = cx.now;
-    if (gap <= this.#gapMax || !server.serving || !this.#hasClients) return;
+    if (gap <= this.#gapMax || !server.serving || !this.#hasClients || this.#bugs.stallsCount) return;
     this.#crossed?.("stall");
     const milliseconds = gap - this.#interval;
     for (const deadlines of [this.sessions!, this.idle, this.#output]) deadlines.postpone(milliseconds);

@@ -12,7 +12,7 @@ import type { SessionId } from "../../base/ids.ts";
 import type { EnsembleConfig, ServerConfig } from "../../config.ts";
 import { EXIT_INVALID_INVOCATION } from "../../exit-codes.ts";
 import type { Reader } from "../../jute/reader.ts";
-import type { Mutants } from "../../mutants.ts";
+import type { Bugs, Mutants } from "../../mutants.ts";
 import { bugsOf } from "../../mutants.ts";
 import type { InFlight, Request } from "../../pipeline/request.ts";
 import { plantedEvents } from "../../planted/server-events.ts";
@@ -42,6 +42,8 @@ import type { Audit } from "../../verify.ts";
 export interface PeerOptions {
   /** Planted bugs: see mutants.ts. */
   readonly mutants?: Mutants;
+  /** @internal The flags themselves, for the testing kit. */
+  readonly planted?: Bugs;
 }
 
 export class PeerActor implements Actor, PortServer {
@@ -60,7 +62,8 @@ export class PeerActor implements Actor, PortServer {
     const prng = new Prng(seed);
     this.config = config;
     this.myId = config.serverId;
-    this.#parts = new PeerParts(config, bugsOf(options.mutants), prng, this, () => this.#describe());
+    const bugs = options.planted ?? bugsOf(options.mutants);
+    this.#parts = new PeerParts(config, bugs, prng, this, () => this.#describe());
     this.ensemble = this.#parts.ensemble;
     this.epochs = this.#parts.epochs;
     this.#life = new PeerLifecycle(this.#parts, prng, (life) => {

@@ -14,6 +14,7 @@ import { Writer } from "../../jute/writer.ts";
 import { EARLY_LEARNERS_MAX } from "../../limits.ts";
 import type { LateTxns } from "../../planted/zab-catch-up.ts";
 import { plantedLateTxns } from "../../planted/zab-catch-up.ts";
+import { plantedRequests } from "../../planted/zab-requests.ts";
 import {
   PacketType,
   ZXID_NONE,
@@ -110,7 +111,8 @@ export class Learners {
   serve(cx: Context, broadcast: Broadcast): void {
     invariant(this.#broadcast === undefined, "a leader is established once");
     this.#broadcast = broadcast;
-    this.#requests = new LearnerRequests(this.#host.state, broadcast, this.table);
+    const { state } = this.#host;
+    this.#requests = plantedRequests(state, broadcast, this.table) ?? new LearnerRequests(state, broadcast, this.table);
     for (const link of this.table.links) if (link.state === "acknowledged") this.upToDate(cx, link);
   }
 
@@ -243,11 +245,12 @@ export class Learners {
   }
 
   deadline(): Millis {
-    let at = Infinity;
+    let at = this.#requests?.deadline() ?? Infinity;
     for (const { catchUp } of this.table.links) if (catchUp !== undefined) at = Math.min(at, catchUp.deadline());
     return at;
   }
   onDeadline(cx: Context): void {
+    this.#requests?.onDeadline(cx);
     for (const link of this.table.links) {
       if (link.catchUp === undefined || link.catchUp.deadline() > cx.now) continue;
       this.#extendWait(cx, link);

@@ -3,7 +3,7 @@
  * and touches (Java: LearnerHandler.run, cases REQUEST, REVALIDATE and PING; Leader.revalidateSession,
  * LearnerSyncRequest). Each method returns a reason if the connection must be closed.
  */
-import type { Context } from "../../actor.ts";
+import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import { invalid } from "../../base/invalid.ts";
 import { Reader } from "../../jute/reader.ts";
@@ -46,6 +46,17 @@ export class LearnerRequests {
     const request = new Request(undefined, session, cxid, type, cx.now);
     request.ids = authinfo;
     request.owner = link.owner;
+    return this.submit(cx, link, request, body);
+  }
+
+  /** Only planted/zab-requests.ts makes requests wait. */
+  deadline(): Millis {
+    return Infinity;
+  }
+  onDeadline(_cx: Context): void {}
+
+  protected submit(cx: Context, link: LearnerLink, request: Request, body: Reader): string | undefined {
+    const { session, type } = request;
     switch (type) {
       case OpCode.sync:
         this.#broadcast.barriers.add(cx, { kind: "sync", link });

@@ -54,7 +54,7 @@ test("no entry point or configuration of a real server can enable a planted bug"
   const reached = new Set<string>(STARTERS);
   for (const file of reached) {
     const text = readFileSync(join(ROOT, file), "utf8");
-    if (!file.startsWith("core/") || file === "core/config.ts") expect(text, file).not.toMatch(/mutant/i);
+    if (!file.startsWith("core/") || file === "core/config.ts") expect(text, file).not.toMatch(/mutant|planted/i);
     for (const name of importsOf(text)) {
       if (name.startsWith(".")) reached.add(normalize(join(dirname(file), name)));
     }
