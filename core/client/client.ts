@@ -25,6 +25,7 @@ import type { ClientState, WatchEvent, WatcherType, WatchListener } from "./even
 import { Exchange } from "./exchange.ts";
 import { FrameReader } from "./frames.ts";
 import { HostList } from "./host-list.ts";
+import { LateWrites } from "./late-writes.ts";
 import { Login } from "./login.ts";
 import { closeSession, keep } from "./operations.ts";
 import type { Operation } from "./operations.ts";
@@ -68,6 +69,9 @@ export class Client implements Actor {
   readonly #times: SessionTimes;
 
   #login: Login | undefined;
+  /** Of the latest connection, and of the one whose lost calls are being retried. */
+  #lateWrites: LateWrites | undefined;
+  #heldFor: LateWrites | undefined;
   #role: ConnectionState = { kind: "new" };
   #state: ClientState = "connecting";
   #session: SessionKey;
@@ -98,6 +102,7 @@ export class Client implements Actor {
       hosts: this.#hosts,
       times: this.#times,
       connected: () => (this.#role.kind === "connected" ? this.#role.conn : undefined),
+      onReply: (zxid, isTxn) => this.#lateWrites?.onReply(zxid, isTxn),
       lose: (cx, why) => this.#onConnectionLost(cx, why),
       onClosed: (cx) => this.#endClosed(cx),
       onRefused: (cx) => this.#end(cx, "authFailed", Code.AUTHFAILED, "the server refused the credentials"),
@@ -173,11 +178,18 @@ export class Client implements Actor {
   /** @internal Sends only the requests that go `ahead`, until `releaseCalls`. A completion may call this. */
   holdCalls(): void {
     this.#exchange.calls.isHeld = true;
+    this.#heldFor = this.#lateWrites;
+  }
+
+  /** @internal Whether the writes for which calls are held may yet be applied, although a `sync` does not show them. */
+  get mayWriteLate(): boolean {
+    return this.#heldFor?.arePossible(this.lastZxidSeen) === true;
   }
 
   /** @internal */
   releaseCalls(cx: Context): void {
     this.#exchange.calls.isHeld = false;
+    this.#heldFor = undefined;
     if (this.#role.kind === "connected") this.#exchange.sendWaiting(cx, this.#role.conn);
   }
 
@@ -384,6 +396,7 @@ export class Client implements Actor {
       return this.#end(cx, "expired", Code.SESSIONEXPIRED, "the server answered with another session");
     }
     this.#session = { id: response.sessionId, password: keep(response.passwd, false) ?? PASSWORD_NONE };
+    this.#lateWrites = new LateWrites(this.addresses.path, this.#provisional);
     if (!response.readOnly) this.#provisional = false;
     this.#times.negotiated(response.timeOut, cx.now);
     this.#backoff.connected(cx.now);
@@ -433,6 +446,7 @@ export class Client implements Actor {
     const role = this.#role;
     if (role.kind === "connected") cx.facts.log("warn", "connection lost", { server: role.server, why });
     if (this.#closing !== undefined) return this.#endClosed(cx);
+    if (role.kind === "handshaking") this.#heldFor?.onUnanswered(this.addresses.path, failure === "other");
     this.#disconnect(cx, failure !== "other");
     this.#hosts.onFailed(failure, role.kind === "connected");
     const attempted = role.kind !== "connected" && "server" in role ? role.server : undefined;
@@ -501,6 +515,7 @@ export class Client implements Actor {
       state === "connectedReadOnly",
     );
     audit.holds(!this.#everConnected || this.#giveUpAt === Infinity, "connectTimeout ends with the first connection");
+    audit.holds(this.#heldFor === undefined || this.#exchange.calls.isHeld, "late writes matter while calls are held");
     this.#frames.verify(audit, kind === "connected" || kind === "handshaking");
     this.#exchange.verify(audit, state);
   }

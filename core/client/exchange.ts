@@ -22,6 +22,7 @@ import { removeWatches, setWatches } from "./operations.ts";
 import type { Operation, Reply } from "./operations.ts";
 import { LENGTH_BYTES, numberPacket, PacketWriter } from "./packets.ts";
 import { Chroot } from "./paths.ts";
+import { isRepeatableWrite } from "./lost-writes.ts";
 import { Renewals } from "./renewals.ts";
 import type { SessionTimes } from "./session-times.ts";
 import type { SetWatchesBatch } from "./watches.ts";
@@ -39,6 +40,7 @@ interface Session {
   readonly times: SessionTimes;
   /** The connection, once its handshake is over. */
   connected(): ConnId | undefined;
+  onReply(zxid: Zxid, isTxn: boolean): void;
   /** The connection cannot be used any longer. */
   lose(cx: Context, why: string): void;
   /** A server has answered closeSession, or has refused the credentials. */
@@ -171,6 +173,7 @@ export class Exchange {
       // Later setWatches requests must still report the changes made since the last zxid that the application saw.
       if (call.xid === Xids.setWatches) this.#eventZxid = newer(this.#eventZxid, zxid);
       else this.#lastZxid = newer(this.#lastZxid, zxid);
+      this.#session.onReply(zxid, err === Code.OK && isRepeatableWrite(call.operation));
     }
     this.#settle(cx, call, err, owned);
   }

@@ -11,6 +11,7 @@ import { requestType } from "../protocol/op-codes.ts";
 import { exists, sync } from "./operations.ts";
 import type { Operation } from "./operations.ts";
 import { parentOf } from "./paths.ts";
+import { multi } from "./transactions.ts";
 
 export interface LostWrite {
   readonly operation: Operation<unknown>;
@@ -20,6 +21,12 @@ export interface LostWrite {
 
 /** Sends a read. `onReply` is not called if the read fails. */
 export type Read = <T>(operation: Operation<T>, onReply: (value: T) => void) => void;
+
+/** A create, a delete or a setData. */
+export function isRepeatableWrite({ type }: Operation<unknown>): boolean {
+  const field = requestType(type)?.retry;
+  return field === "mzxid" || field === "pzxid";
+}
 
 /** The node whose stat shows that `operation` was applied; undefined if there is no such node. */
 export function changedNode({ type, path }: Operation<unknown>): string | undefined {
@@ -31,6 +38,7 @@ export function changedNode({ type, path }: Operation<unknown>): string | undefi
 /** Calls `onUnapplied` for each write that was not applied. Each must have a {@link changedNode}, which is read once. */
 export function findUnapplied<Write extends LostWrite>(
   writes: readonly Write[],
+  client: { readonly mayWriteLate: boolean },
   read: Read,
   onUnapplied: (write: Write) => void,
 ): void {
@@ -42,6 +50,7 @@ export function findUnapplied<Write extends LostWrite>(
   }
   const check = (node: string, group: readonly Write[]): void =>
     read(exists(node), (stat) => {
+      if (client.mayWriteLate) return;
       if (stat !== null) return group.filter((write) => isUnchanged(stat, write)).forEach(onUnapplied);
       // Had the parent existed since, its deletion would show in the nearest ancestor that is left.
       const recursive = group.filter(({ operation }) => operation.recursive === true);
@@ -49,9 +58,14 @@ export function findUnapplied<Write extends LostWrite>(
       if (recursive.length > 0 && above !== undefined) check(above, recursive);
     });
   const [first] = byNode.keys();
-  // When sync returns, the leader has decided every request from the lost connection. It accepts no more from there,
-  // because the session has moved (Java: SessionMovedException).
-  if (first !== undefined) read(sync(first), () => byNode.forEach((group, node) => check(node, group)));
+  if (first === undefined) return;
+  // When sync returns, the leader has decided every request that it has from the lost connection. It accepts no more from
+  // there, because the session has moved (Java: SessionMovedException). late-writes.ts has the exception.
+  read(sync(first), () => {
+    // Only a txn shows the leader's epoch, and it does so even if it fails.
+    if (client.mayWriteLate) read(multi([{ type: "check", path: "/" }]), () => {});
+    byNode.forEach((group, node) => check(node, group));
+  });
 }
 
 function isUnchanged(stat: Stat, { operation, before }: LostWrite): boolean {

@@ -92,7 +92,7 @@ export class Repeater {
     this.#host.client.holdCalls();
     this.#host.later(() => {
       const writes = this.#lost.filter(({ unknownOutcome }) => unknownOutcome !== undefined);
-      findUnapplied(writes, this.#read, (write) => (write.unknownOutcome = undefined));
+      findUnapplied(writes, this.#host.client, this.#read, (write) => (write.unknownOutcome = undefined));
       if (this.#reads === 0) this.#repeatLost();
     });
   };

@@ -100,13 +100,17 @@ export class Retries {
     this.#submit(cx, call, "retried");
   }
 
+  /** A request by which the library checks lost writes. */
+  #checkOf({ type, path: relative = "/" }: Operation<unknown>): Request {
+    const path = fullPath(this.#session.root, relative);
+    if (type === OpCode.multi) return { op: "multi", ops: [{ op: "check", path }] };
+    return { op: type === OpCode.sync ? "sync" : "exists", path };
+  }
+
   #submit(cx: Context, call: RepeatedCall, queueing: Queueing): void {
     const { operation } = call;
     const attempts = this.#calls.get(call);
-    const request = attempts?.request ?? {
-      op: operation.type === OpCode.sync ? "sync" : "exists",
-      path: fullPath(this.#session.root, operation.path!),
-    };
+    const request = attempts?.request ?? this.#checkOf(operation);
     const pending: PendingCall = { request, queueing, repeats: attempts?.sent };
     const note = (outcome: unknown): void => {
       if (attempts === undefined) return void this.#reads--;

@@ -37,6 +37,11 @@ async function outcomesOf(fault, { target = "apache", prepare = () => {} } = {})
 
 const others = (world, server) => world.servers.filter((one) => one !== server);
 
+function returnTo(world, follower) {
+  for (const server of others(world, follower)) refuse(world, server, 500);
+  world.cut("ann", follower);
+}
+
 test.each(["apache", "vivarium"])("an unapplied write is completed after the leader's crash, on %s", async (target) => {
   const crash = (world, follower) => {
     // The election lasts while the follower closes some handshakes.
@@ -57,4 +62,24 @@ test.each(["apache", "vivarium"])(
 
 test("an unapplied write is completed if the client leaves a stalled follower for good", async () => {
   expect(await outcomesOf((world, follower) => world.cut("ann", follower))).toEqual(["created, 1 in the tree"]);
+});
+
+test("a write is not repeated after an unanswered handshake at its stalled follower", async () => {
+  expect(await outcomesOf(returnTo)).toEqual(["unknown, 1 in the tree"]);
+});
+
+test("a handshake whose connection is reset may have arrived too", async () => {
+  const fault = (world, follower) => {
+    returnTo(world, follower);
+    world.arm({ at: world.now + 520 }, { kind: "cut", from: "ann", to: follower, how: "reset" });
+  };
+  expect(await outcomesOf(fault)).toEqual(["unknown, 1 in the tree"]);
+});
+
+test("a later epoch than the client has seen proves nothing if its follower was in that epoch already", async () => {
+  const prepare = async (world, zk, sleep) => {
+    world.crash(world.leader, 100);
+    await sleep(2500);
+  };
+  expect(await outcomesOf(returnTo, { prepare })).toEqual(["unknown, 1 in the tree"]);
 });
