@@ -15,12 +15,24 @@ const FEW = ["timed-fallback-to-default", "timed-leader-within-30-seconds", "tim
 );
 const { write, node } = userProject();
 
-function outputOf(file, code) {
-  write("user.test.mjs", fs.readFileSync(path.join(FOLDER, file), "utf8"));
+function outputOf(file, code, edit = (text) => text) {
+  write("user.test.mjs", edit(fs.readFileSync(path.join(FOLDER, file), "utf8")));
   return node("node_modules/vitest/vitest.mjs run user.test.mjs --testTimeout 0", code);
 }
 
 test.each(sized(FEW, ALL))("%s passes", (name) => expect(outputOf(name, 0)).toContain("1 passed"));
+
+function forApache(text) {
+  const edited = text
+    .replace(/\b(simulate|forAll)\(\s*\{/g, '$& target: "apache",')
+    .replace(/forAll\((?=\w)/g, '$&{ target: "apache" }, ');
+  expect(edited).not.toBe(text);
+  return edited;
+}
+
+fullTest.each(ALL)("%s passes for Apache's servers too", (name) => {
+  expect(outputOf(name, 0, forApache)).toContain("1 passed");
+});
 
 /** The failure of each. The first six pass on 0.8.0. */
 const FAULTY = [

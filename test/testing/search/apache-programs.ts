@@ -1,5 +1,5 @@
 /** Two programs that are correct on Vivarium's servers, and not on Apache's. */
-import { always, exclusive } from "../../../dist/testing/index.js";
+import { always, exclusive } from "../../../testing/index.ts";
 
 const ifCode = (code, value) => (error) => (error.code === code ? value : Promise.reject(error));
 
