@@ -1,5 +1,5 @@
 import { isZooKeeperError } from "../core/client/index.ts";
-import type { Acl, Stat, ZooKeeper } from "../core/client/index.ts";
+import type { Acl, Stat, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { isRetryable, retry } from "./retry.ts";
 import type { AcquireOptions } from "./require.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
@@ -7,6 +7,7 @@ import type { OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";
 import { shared } from "./per-client.ts";
 import { requireClient, requireCount, signalOf, warnOfBadAcl } from "./require.ts";
+import { protectionOf } from "./twins.ts";
 import { Signal, waitForChange, unlessAborted, watchFor } from "./waiting.ts";
 import { requirePath } from "../core/client/paths.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
@@ -19,6 +20,8 @@ interface Members {
   /** Sorted. */
   readonly names: readonly string[];
   readonly has: (name: string) => boolean;
+  /** Their number, where a node and its twins count as one. */
+  readonly distinct: number;
   /** The last change of the list. */
   readonly zxid: number;
 }
@@ -135,12 +138,15 @@ export class DoubleBarrier {
           zk.getData(own.path, { watch: onOwn }),
         ]);
         if (opens(ready)) return true;
-        if ((barrier?.numChildren ?? 0) - (ready === null ? 0 : 1) >= this.#count)
-          await shared(zk, `open ${this.#path}`, () => this.#open());
+        const seemsFull = (barrier?.numChildren ?? 0) - (ready === null ? 0 : 1) >= this.#count;
+        if (seemsFull && (await this.#members()).distinct >= this.#count) {
+          if ((await shared(zk, `open ${this.#path}`, () => this.#open(own))) && !hasChanged) return true;
+          continue;
+        }
         // An older member shows that the barrier opened for this round. Otherwise `ready` was left by dead members.
-        else if (ready !== null && (await shared(zk, `oldest ${this.#path}`, () => this.#oldest())) < ready.mzxid)
+        if (ready !== null && (await shared(zk, `oldest ${this.#path}`, () => this.#oldest())) < ready.mzxid)
           return true;
-        else await wakeup.wait(signal);
+        await wakeup.wait(signal);
         if (opens(await shared(zk, `ready ${this.#path}`, () => retry(() => zk.exists(this.#ready)))) && !hasChanged)
           return true;
       } catch (error) {
@@ -179,7 +185,8 @@ export class DoubleBarrier {
       const { children, stat } = await retry(() => this.#zk.getChildren2(this.#path));
       const names = children.filter((name) => name !== READY).sort((a, b) => (a < b ? -1 : 1));
       const all = new Set(names);
-      return { names, has: (name) => all.has(name), zxid: stat.pzxid };
+      const distinct = new Set(names.map(protectionOf)).size;
+      return { names, has: (name) => all.has(name), distinct, zxid: stat.pzxid };
     });
   }
 
@@ -195,13 +202,21 @@ export class DoubleBarrier {
     return others.reduce((a, b) => Math.min(a, b), oldest);
   }
 
-  /** Creates `ready`, or renews the mzxid of a stale one. */
-  async #open(): Promise<void> {
+  /** Creates `ready`, or renews the mzxid of a stale one. False if that or the member's node was deleted meanwhile. */
+  async #open(own: OwnNode): Promise<boolean> {
+    // Without the check, a write that is applied late would open a later round.
+    const whileInside = (write: WriteOperation): Promise<unknown> =>
+      retry(() => this.#zk.multi([{ type: "check", path: own.path }, write]));
+    const ready = { path: this.#ready, data: null };
     try {
-      await retry(() => this.#zk.create(this.#ready, null, { acl: this.#acl }));
+      await whileInside({ type: "create", ...ready, acl: this.#acl }).catch((error: unknown) => {
+        if (!isZooKeeperError(error, "NODEEXISTS")) throw error;
+        return whileInside({ type: "setData", ...ready });
+      });
+      return true;
     } catch (error) {
-      if (!isZooKeeperError(error, "NODEEXISTS")) return ignoreMissing(error);
-      await retry(() => this.#zk.setData(this.#ready, null)).catch(ignoreMissing);
+      ignoreMissing(error);
+      return false;
     }
   }
 

@@ -3,17 +3,18 @@
  * deletes). Names are Curator's: `_c_<uuid>-<prefix><sequence>`.
  *
  * After a lost reply, the node is looked up by its UUID before the create is repeated. Each create has its own UUID, so
- * a match is never left over from an earlier session.
+ * a match is never left over from an earlier session. If there is no match, the node may still appear: see twins.ts.
  */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, CreateMode, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { retry, isSessionOver, isRetryable } from "./retry.ts";
+import { retry, isSessionOver, isRetryable, isUnanswered, ONCE } from "./retry.ts";
 import { now } from "./instants.ts";
 import type { Instant } from "./instants.ts";
 import { withParents } from "./parents.ts";
 import { childPath } from "./paths.ts";
 import { shared } from "./per-client.ts";
 import { childrenCurrent } from "./plain-node.ts";
+import { Twins } from "./twins.ts";
 
 /** Options for the nodes that a lock or semaphore creates. */
 export interface NodeOptions {
@@ -49,21 +50,29 @@ export async function createOwnNode(
   const sentAt = now();
   const attempt = async (parents: readonly WriteOperation[]): Promise<OwnNode | undefined> => {
     if (parents.length > 0) return void (await zk.multi([...parents, node]));
-    const created = await zk.create2(path, data, { acl, mode: node.mode });
+    const created = await zk.create2(path, data, { acl, mode: node.mode, ...ONCE });
     return { path: created.path, czxid: created.stat.czxid, sentAt };
   };
-  for (;;) {
-    signal?.throwIfAborted();
-    try {
-      const created = await withParents(zk, path, acl, attempt, parentMode);
-      if (created !== undefined) return created;
-    } catch (error) {
-      if (!(await isRetryable(error))) throw error;
-      // It was refused, or never sent.
-      if (isZooKeeperError(error) && !error.outcomeUnknown) continue;
+  let own: OwnNode | undefined;
+  let unseen = 0;
+  try {
+    while (own === undefined) {
+      signal?.throwIfAborted();
+      try {
+        own = await withParents(zk, path, acl, attempt, parentMode);
+      } catch (error) {
+        if (!(await isRetryable(error))) throw error;
+        // It was refused, or never sent.
+        if (!isUnanswered(error)) continue;
+        own = await findOwnNode(zk, parent, protection, sentAt);
+        if (own === undefined) unseen++;
+        continue;
+      }
+      own ??= await findOwnNode(zk, parent, protection, sentAt);
     }
-    const found = await findOwnNode(zk, parent, protection);
-    if (found !== undefined) return { ...found, sentAt };
+    return own;
+  } finally {
+    if (unseen > 0) Twins.expect(zk, parent, protection, { kept: own?.path, unseen });
   }
 }
 
@@ -90,9 +99,9 @@ async function findOwnNode(
   zk: ZooKeeper,
   parent: string,
   protection: string,
-): Promise<Omit<OwnNode, "sentAt"> | undefined> {
-  // Sync first, or a lagging server could miss the node and cause a duplicate. The leader answers the sync after every
-  // request from the lost connection.
+  sentAt: Instant,
+): Promise<OwnNode | undefined> {
+  // Sync first, or a lagging server could miss the node and cause a twin.
   const names = await shared(zk, `protected ${parent}`, async () => {
     const all = await orNone(childrenCurrent(zk, parent));
     return new Map(all.map((each) => [each.slice(0, protection.length), each]));
@@ -101,5 +110,5 @@ async function findOwnNode(
   if (name === undefined) return undefined;
   const path = childPath(parent, name);
   const stat = await retry(() => zk.exists(path));
-  return stat === null ? undefined : { path, czxid: stat.czxid };
+  return stat === null ? undefined : { path, czxid: stat.czxid, sentAt };
 }

@@ -1,9 +1,10 @@
 import type { AbortSignalLike } from "../core/client/aborting.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
-import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { retry, isRetryable } from "./retry.ts";
+import type { Acl, Data, Stat, ZooKeeper } from "../core/client/index.ts";
+import { retry, isRetryable, isUnanswered } from "./retry.ts";
 import type { AcquireOptions } from "./require.ts";
-import { withParents } from "./parents.ts";
+import { FencedWrites } from "./fenced-writes.ts";
+import { claimName, LateNamedNode, releaseName } from "./late-named-node.ts";
 import { existsCurrent } from "./plain-node.ts";
 import { callbackOf, lenientSignalOf, signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
@@ -58,6 +59,10 @@ export class PersistentNode implements AsyncDisposable {
   readonly #wanted: WantedData;
   /** What the node is known to have. */
   #written: Version | undefined;
+  /** A zxid by which that was written. */
+  #writtenBy = 0;
+  /** The latest client, with which this object has claimed the name. */
+  #client: ZooKeeper | undefined;
   /** Ends the task's wait. This is smaller than a wait with a signal, and a process may have thousands of nodes. */
   #wake: (() => void) | undefined;
   /** Whether the watch has fired since the last read began. */
@@ -119,13 +124,23 @@ export class PersistentNode implements AsyncDisposable {
    */
   close(options?: AcquireOptions): Promise<void> {
     // Delete only once: afterwards the name may have a new owner, even in this session.
-    this.#closed ??= this.#close();
+    this.#closed ??= this.#close().finally(() => this.#claimWith(undefined));
     return unlessAborted(this.#closed, lenientSignalOf("PersistentNode.close", options));
   }
 
   /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  get #writes(): FencedWrites {
+    return new FencedWrites(this.#sessions, this.path);
+  }
+
+  #claimWith(zk: ZooKeeper | undefined): void {
+    if (zk !== undefined) claimName(zk, this.path);
+    if (this.#client !== undefined) releaseName(this.#client, this.path);
+    this.#client = zk;
   }
 
   async #close(): Promise<void> {
@@ -143,9 +158,10 @@ export class PersistentNode implements AsyncDisposable {
       this.#hasChanged = true;
       this.#wake?.();
     };
+    this.#claimWith(zk);
     try {
       // The name is usually free. A server that has just confirmed the create needs no `sync`.
-      let isCreated = this.#owners.size === 0 && !signal.aborted && (await this.#create(zk, false, signal));
+      let isCreated = this.#owners.size === 0 && !signal.aborted && (await this.#create(zk, null, signal));
       for (;;) {
         while (this.#wanted.isRefused) {
           throwIfAborted(signal);
@@ -158,7 +174,7 @@ export class PersistentNode implements AsyncDisposable {
         isCreated = false;
         if (stat === null || (stat.ephemeralOwner !== zk.session.id && this.#owners.has(stat.ephemeralOwner))) {
           this.#written = undefined;
-          if (!signal.aborted) isCreated = await this.#create(zk, stat !== null, signal);
+          if (!signal.aborted) isCreated = await this.#create(zk, stat, signal);
           throwIfAborted(signal);
           continue;
         }
@@ -167,9 +183,11 @@ export class PersistentNode implements AsyncDisposable {
             `The ephemeral node ${this.path} cannot be created while a persistent node has that name. The recipe waits.`,
           );
         const isOwn = stat.ephemeralOwner === zk.session.id;
+        // The node was deleted, and a late create has brought older data.
+        if (isOwn && stat.czxid > this.#writtenBy) this.#written = undefined;
         // While another session owns the name, `setData` is ignored until the watch fires.
         const isDue = (): boolean => isOwn && this.#written !== this.#wanted.latest;
-        if (isDue() && !(await this.#write(zk, signal))) continue;
+        if (isDue() && !(await this.#write(zk, stat, signal))) continue;
         while (!this.#hasChanged && !isDue() && !signal.aborted) await new Promise<void>((wake) => (this.#wake = wake));
         throwIfAborted(signal);
       }
@@ -184,27 +202,34 @@ export class PersistentNode implements AsyncDisposable {
   }
 
   /** After false, the caller reads the node again to learn the outcome. */
-  async #create(zk: ZooKeeper, replace: boolean, signal: AbortSignalLike): Promise<boolean> {
+  async #create(zk: ZooKeeper, replaced: Stat | null, signal: AbortSignalLike): Promise<boolean> {
+    const replace = replaced !== null;
     if (!CREATES.has(zk)) CREATES.set(zk, new Slots(CREATES_MAX));
     // A replacement does not wait, because the owner that was just read may change.
     const slots = replace ? undefined : CREATES.get(zk)!;
     if (slots !== undefined) await slots.enter(undefined);
-    const { path } = this;
     const wanted = this.#wanted.latest;
-    const create: WriteOperation = { type: "create", path, data: wanted.data, acl: this.#acl, mode: "ephemeral" };
     try {
       throwIfAborted(signal);
-      if (replace) await zk.multi([{ type: "delete", path }, create]);
-      else await withParents(zk, path, this.#acl, (parents) => zk.multi([...parents, create]));
+      await this.#writes.create(zk, wanted.data, this.#acl, replaced);
     } catch (error) {
-      const raced = isZooKeeperError(error, "NODEEXISTS") || (replace && isZooKeeperError(error, "NONODE"));
+      const raced =
+        isZooKeeperError(error, "NODEEXISTS") || (replace && isZooKeeperError(error, "NONODE", "BADVERSION"));
       if (!raced && !this.#dropIfTooLong(wanted, error) && !(await isRetryable(error))) throw error;
+      if (isUnanswered(error)) await this.#afterLostCreate(zk, wanted);
       return false;
     } finally {
       slots?.leave();
     }
     await this.#wrote(zk, wanted, signal);
     return true;
+  }
+
+  async #afterLostCreate(zk: ZooKeeper, { data }: Version): Promise<void> {
+    const stat = await existsCurrent(zk, this.path);
+    // After an earlier lost create, the node may come from either.
+    const isApplied = stat?.ephemeralOwner === zk.session.id && LateNamedNode.at(zk, this.path) === undefined;
+    if (!isApplied) LateNamedNode.expect(zk, this.path, data, this.#writes);
   }
 
   /** A session can outlive its client on the server. The next session then deletes the node. */
@@ -222,20 +247,22 @@ export class PersistentNode implements AsyncDisposable {
       const stat = await existsCurrent(zk, this.path);
       if (stat === null || !this.#owners.has(stat.ephemeralOwner)) return;
       try {
-        return await zk.delete(this.path);
+        return await this.#writes.delete(zk, stat.version);
       } catch (error) {
-        if (!isZooKeeperError(error, "NONODE") && !(await isRetryable(error))) throw error;
+        if (!isZooKeeperError(error, "NONODE", "BADVERSION") && !(await isRetryable(error))) throw error;
       }
     }
   }
 
-  /** Resolves with false when the node is gone, or the data is too long. */
-  async #write(zk: ZooKeeper, signal: AbortSignalLike): Promise<boolean> {
+  /** Resolves with false when the node is gone or has changed, the reply is lost, or the data is too long. */
+  async #write(zk: ZooKeeper, { version }: Stat, signal: AbortSignalLike): Promise<boolean> {
     const wanted = this.#wanted.latest;
     try {
-      await retry(() => zk.setData(this.path, wanted.data));
+      await this.#writes.setData(zk, wanted.data, version);
     } catch (error) {
-      if (isZooKeeperError(error, "NONODE") || this.#dropIfTooLong(wanted, error)) return false;
+      if (isUnanswered(error)) this.#written = undefined;
+      if (isZooKeeperError(error, "NONODE", "BADVERSION") || this.#dropIfTooLong(wanted, error)) return false;
+      if (await isRetryable(error)) return false;
       throw error;
     }
     await this.#wrote(zk, wanted, signal);
@@ -257,6 +284,7 @@ export class PersistentNode implements AsyncDisposable {
 
   async #wrote(zk: ZooKeeper, wanted: Version, signal: AbortSignalLike): Promise<void> {
     wanted.shorter = undefined;
+    this.#writtenBy = zk.lastZxidSeen;
     const cached = untilCached(zk, this.path);
     if (cached !== undefined) {
       await unlessAborted(cached, signal);

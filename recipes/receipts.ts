@@ -185,13 +185,32 @@ export class Receipts {
         // Only a receipt with the expected version proves that no earlier attempt was applied.
         if (maybeApplied && (atReceipt || !(error instanceof TransactionError))) throw unknown(error);
         if (atReceipt && isZooKeeperError(error, "NONODE", "BADVERSION")) return false;
-        this.#pool.put(receipt);
+        if (maybeApplied && (await this.#fence(receipt)) === "applied") break;
+        if (receipt.version <= VERSION_MAX) this.#pool.put(receipt);
         throw atReceipt ? this.#explained(error) : error;
       }
     }
     receipt.version++;
     if (receipt.version <= VERSION_MAX) this.#pool.put(receipt);
     return results;
+  }
+
+  /**
+   * Settles an attempt that got no reply, after its retry was refused. Apache's servers could still apply it, once the
+   * cause of the refusal is gone. The fence adds two to the receipt's version, where the attempt would add one.
+   */
+  async #fence(receipt: Receipt): Promise<"applied" | "fenced"> {
+    const { path, version } = receipt;
+    const bump = { type: "setData", path, data: null } as const;
+    try {
+      await retry(() => this.#zk.multi([{ ...bump, version }, bump]));
+    } catch (error) {
+      if (!isZooKeeperError(error, "BADVERSION")) throwUnknown(error);
+      const { stat } = await retry(() => this.#zk.getData(path)).catch(throwUnknown);
+      if (stat.version === ((version + 1) | 0)) return "applied";
+    }
+    receipt.version += 2;
+    return "fenced";
   }
 
   async #newReceipt(signal: AbortSignal | undefined): Promise<Receipt> {
@@ -214,6 +233,10 @@ export class Receipts {
 
 function unknown({ errno, path }: ZooKeeperError): ZooKeeperError {
   return new ZooKeeperError(errno, path, "the session ended before the reply arrived", true);
+}
+
+function throwUnknown(error: unknown): never {
+  throw isZooKeeperError(error) ? unknown(error) : error;
 }
 
 /** For the error of a request that only prepared a transaction, which therefore was not applied. */

@@ -25,6 +25,14 @@ export async function isRetryable(error: unknown): Promise<boolean> {
 
 const REFUSED_PAUSE = 100;
 
+/** For a write whose lost replies the recipe must know of, even if the client has the option `retry`. */
+export const ONCE = { retry: false } as const;
+
+/** The request was sent, so it may have been applied, or may still be. */
+export function isUnanswered(error: unknown): boolean {
+  return isZooKeeperError(error) && error.outcomeUnknown;
+}
+
 /** The session is over or about to be, and its ephemeral nodes with it. */
 export function isSessionOver(error: unknown): boolean {
   return isZooKeeperError(error, "SESSIONEXPIRED", "AUTHFAILED");

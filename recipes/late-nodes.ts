@@ -1,0 +1,102 @@
+/**
+ * Watches for the nodes of creates that got no reply.
+ *
+ * On Apache's servers, `sync` does not prove that such a create has failed. It may wait at a stalled follower, and is
+ * still applied if an abandoned handshake makes that follower the session's owner again. A client cannot know how long
+ * a follower may stall, so the watch lasts until the node has been seen, or the session ends.
+ */
+import { isZooKeeperError } from "../core/client/index.ts";
+import type { ZooKeeper } from "../core/client/index.ts";
+import { currentOwner, now, since } from "./instants.ts";
+import { perClient } from "./per-client.ts";
+import { retry } from "./retry.ts";
+import { Signal, watchFor } from "./waiting.ts";
+
+/** The most paths for which a client remembers lost writes, and the most creates under one path. */
+export const REMEMBERED_MAX = 4096;
+/** The least time between two sweeps, as a fraction of the session timeout. A busy lock would cause a herd effect. */
+const SWEEP_INTERVAL = 1 / 10;
+
+/** Sets the newest entry. Returns the oldest, if it had to make room. */
+export function remember<T>(map: Map<string, T>, key: string, value: T): T | undefined {
+  map.delete(key);
+  map.set(key, value);
+  if (map.size <= REMEMBERED_MAX) return undefined;
+  const [oldestKey, oldest] = map.entries().next().value!;
+  map.delete(oldestKey);
+  return oldest;
+}
+
+const lateNodesOf = perClient<LateNodes>();
+
+/** The nodes that may still appear at or under one path. */
+export abstract class LateNodes {
+  protected readonly zk: ZooKeeper;
+  protected readonly path: string;
+  /** Set while it watches. */
+  #wakeup: Signal | undefined;
+
+  constructor(zk: ZooKeeper, path: string) {
+    this.zk = zk;
+    this.path = path;
+  }
+
+  static at(zk: ZooKeeper, path: string): LateNodes | undefined {
+    return lateNodesOf(zk).get(path);
+  }
+
+  /** Whether a node may still appear. */
+  protected abstract get isPending(): boolean;
+
+  /** Reads the path with `watch`, and deletes the late nodes. Rejects with `NONODE` if the path is missing. */
+  protected abstract sweep(watch: () => void): Promise<void>;
+
+  /** Sweeps soon, and then after each change. */
+  watch(): void {
+    const dropped = remember(lateNodesOf(this.zk), this.path, this);
+    if (dropped !== undefined) dropped.#wakeup?.notify();
+    if (this.#wakeup === undefined) void this.#run();
+    else this.#wakeup.notify();
+  }
+
+  get #isRemembered(): boolean {
+    return LateNodes.at(this.zk, this.path) === this;
+  }
+
+  async #run(): Promise<void> {
+    const endNote = currentOwner()?.noteCleanup?.(this.zk.chroot + this.path);
+    try {
+      while (this.#isRemembered && this.isPending) await this.#sweepAndWait();
+    } catch {
+      // The session has ended, or an ACL forbids the cleanup. No call is left to reject.
+    }
+    if (this.#isRemembered) lateNodesOf(this.zk).delete(this.path);
+    endNote?.();
+  }
+
+  async #sweepAndWait(): Promise<void> {
+    const { zk, path } = this;
+    const began = now();
+    const wakeup = (this.#wakeup = new Signal());
+    const { watch, remove } = watchFor(zk, path, wakeup);
+    try {
+      await retry(() => this.sweep(watch)).catch(async (error: unknown) => {
+        if (!isZooKeeperError(error, "NONODE")) throw error;
+        if ((await retry(() => zk.exists(path, { watch }))) !== null) wakeup.notify();
+      });
+      if (!this.isPending) return;
+      await wakeup.wait(undefined);
+    } finally {
+      remove();
+    }
+    const left = Math.ceil(SWEEP_INTERVAL * zk.sessionTimeout - since(began));
+    if (left > 0 && !zk.over) await pauseInBackground(left);
+  }
+}
+
+function pauseInBackground(milliseconds: number): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, milliseconds) as unknown as { unref?(): void };
+    timer.unref?.();
+  });
+}
