@@ -64,7 +64,8 @@ export abstract class LateNodes {
   }
 
   async #run(): Promise<void> {
-    const endNote = currentOwner()?.noteCleanup?.(this.zk.chroot + this.path);
+    const serverPath = this.path === "/" ? this.zk.chroot || "/" : this.zk.chroot + this.path;
+    const endNote = currentOwner()?.noteCleanup?.(serverPath);
     try {
       while (this.#isRemembered && this.isPending) await this.#sweepAndWait();
     } catch {
@@ -95,8 +96,6 @@ export abstract class LateNodes {
 }
 
 function pauseInBackground(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, milliseconds) as unknown as { unref?(): void };
-    timer.unref?.();
-  });
+  // In some runtimes a timer is a number.
+  return new Promise((resolve) => void setTimeout(resolve, milliseconds).unref?.());
 }

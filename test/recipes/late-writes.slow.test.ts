@@ -2,6 +2,9 @@
 import { expect, test } from "vitest";
 import { READ_ACL_UNSAFE } from "../../core/client/index.ts";
 import { Counter, DoubleBarrier, Mutex, PersistentNode, Queue } from "../../recipes/index.ts";
+import { REMEMBERED_MAX } from "../../recipes/late-nodes.ts";
+import { Twins } from "../../recipes/twins.ts";
+import { fullTest } from "../support/size.ts";
 import { LOCKS } from "./holders.ts";
 import { SESSION, withLateWrite } from "./late-write.ts";
 
@@ -51,6 +54,16 @@ test("Mutex: a client that waits for a twin does not list a busy lock at each ch
     expect(listings).toBeLessThanOrEqual(3);
   }));
 
+fullTest("late nodes: a client watches only the latest paths", () =>
+  withLateWrite(async ({ world, zk }) => {
+    for (let i = 0; i <= REMEMBERED_MAX; i++) Twins.expect(zk, `/app/${i}`, "lost", { kept: undefined, unseen: 1 });
+    await world.sleep(SESSION);
+    const paths = world.watches().map(({ path }) => path);
+    expect(paths).toHaveLength(REMEMBERED_MAX);
+    expect(paths).not.toContain("/app/0");
+  }),
+);
+
 test("Counter: a late addition does not count", () =>
   withLateWrite(async ({ zk, stall, arrival }) => {
     const counter = new Counter(zk, "/app/counter");
@@ -73,6 +86,26 @@ test("Queue: an offer that has rejected is not applied later", () =>
     expect(await arrival()).toEqual([]);
     await queue.offer("last");
     expect(await queue.take({ encoding: "utf8" })).toBe("last");
+  }));
+
+test("Queue: an offer that is applied just after its retry was refused resolves", () =>
+  withLateWrite(async ({ zk, other, stall, arrival }) => {
+    const queue = new Queue(zk, "/app/queue");
+    await queue.offer("first");
+    await other.delete("/app/queue", { recursive: true });
+    const struck = stall("multi");
+    const offered = queue.offer("once");
+    await struck;
+    const multi = zk.multi.bind(zk);
+    let changes;
+    zk.multi = async (writes) => {
+      const isFence = writes.every(({ type }) => type === "setData");
+      if (isFence) changes ??= await other.create("/app/queue").then(arrival);
+      return multi(writes);
+    };
+    await offered;
+    expect(changes).toContain("nodeCreated");
+    expect(await other.getChildren("/app/queue")).toHaveLength(1);
   }));
 
 test("DoubleBarrier: a member and its twin count as one", () =>

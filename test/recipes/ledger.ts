@@ -1,6 +1,7 @@
 /** Disturbs one request of the simulated process `ann`, and lists what its recipes hold. */
 import type { ZooKeeper } from "../../core/client/index.ts";
 import type { Sessions } from "../../recipes/index.ts";
+import { parentPath } from "../../recipes/paths.ts";
 import type { World } from "../../testing/index.ts";
 import { REQUESTS } from "./cost.ts";
 
@@ -17,6 +18,8 @@ export class Ledger {
   readonly #zk: ZooKeeper;
   readonly #paths = new Set<string>();
   readonly #listeners = new Set<{ kind: string }>();
+  /** Where an ephemeral node may still appear, because its create got no reply. */
+  readonly #awaited = new Set<string>();
   requests = 0;
 
   constructor(world: World, zk: ZooKeeper, sessions: Sessions, { nth, loses, during }: Plan) {
@@ -30,7 +33,9 @@ export class Ledger {
           if (loses !== undefined) this.#lose(loses);
           queueMicrotask(during);
         }
-        return call(...args);
+        const result = call(...args);
+        result.catch((error) => error?.outcomeUnknown && this.#noteLost(method, args));
+        return result;
       };
     }
     for (const method of ["onState", "onClosing", "onUnreachable"]) this.#track(zk, method);
@@ -42,21 +47,33 @@ export class Ledger {
     return [...this.#listeners].map(({ kind }) => kind);
   }
 
-  /** The watches on the servers, those in the client, and the session's nodes, which include its receipts. */
+  /**
+   * The watches on the servers, those in the client, and the session's nodes, which include its receipts. It leaves out
+   * one watch for each path with a lost create.
+   */
   async held(): Promise<{ watches: string[]; watchListeners: string[]; nodes: string[] }> {
     const { id } = this.#zk.session;
+    const excused = new Set(this.#awaited);
     const watches = this.#world
       .watches()
-      .flatMap(({ session, kind, path }) => (session === id ? `${kind} ${path}` : []));
+      .flatMap(({ session, kind, path }) => (session === id && !excused.delete(path) ? `${kind} ${path}` : []));
     const owned = [...this.#world.tree()].filter(([, node]) => node.ephemeralOwner === id);
     const watchListeners: string[] = [];
     for (const path of this.#paths) {
+      if (this.#awaited.has(path) && !excused.has(path)) continue;
       await this.#zk.removeAllWatches(path).then(
         () => watchListeners.push(path),
         () => {},
       );
     }
     return { watches, watchListeners, nodes: owned.map(([path]) => path) };
+  }
+
+  #noteLost(method: string, args): void {
+    for (const { path, mode } of method === "multi" ? args[0] : [{ path: args[0], mode: args[2]?.mode }]) {
+      if (mode === "ephemeral") this.#awaited.add(path);
+      if (mode === "ephemeral_sequential") this.#awaited.add(parentPath(path));
+    }
   }
 
   #lose(what: "request" | "reply"): void {
