@@ -27,8 +27,8 @@ export interface Owner {
   readonly instant: Instant;
   /** Tells the kit why the process may now give up. An older kit lacks it. */
   noteLoss?(): void;
-  /** Tells the kit that the process does not wait for its watch on this path, until the result is called. */
-  noteCleanup?(serverPath: string): () => void;
+  /** Tells the kit that the process may now have a watch or a request for which it does not wait. */
+  noteCleanup?(): void;
 }
 
 /** Undefined outside a simulation. */

@@ -64,15 +64,13 @@ export abstract class LateNodes {
   }
 
   async #run(): Promise<void> {
-    const serverPath = this.path === "/" ? this.zk.chroot || "/" : this.zk.chroot + this.path;
-    const endNote = currentOwner()?.noteCleanup?.(serverPath);
+    currentOwner()?.noteCleanup?.();
     try {
       while (this.#isRemembered && this.isPending) await this.#sweepAndWait();
     } catch {
       // The session has ended, or an ACL forbids the cleanup. No call is left to reject.
     }
     if (this.#isRemembered) lateNodesOf(this.zk).delete(this.path);
-    endNote?.();
   }
 
   async #sweepAndWait(): Promise<void> {
