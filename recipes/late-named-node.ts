@@ -1,5 +1,4 @@
 /** Removes the node of a `PersistentNode` whose create is applied after `close`. */
-import { crc32 } from "../core/base/checksums.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Data, ZooKeeper } from "../core/client/index.ts";
 import { bytesOf } from "../core/client/operations.ts";
@@ -60,6 +59,9 @@ export class LateNamedNode extends LateNodes {
   }
 }
 
+/** FNV-1a. */
 function hashOf(data: Data): number {
-  return crc32(bytesOf(data) ?? new Uint8Array());
+  let hash = 0x811c_9dc5;
+  for (const byte of bytesOf(data) ?? []) hash = Math.imul(hash ^ byte, 0x0100_0193);
+  return hash;
 }

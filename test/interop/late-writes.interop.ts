@@ -1,15 +1,19 @@
 /** Writes that Apache's servers apply after the client has moved on cause no duplicate, and block no lock. */
 import { once } from "node:events";
 import net from "node:net";
-import { expect, onTestFinished } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../../net/connect.ts";
 import { LeaderLatch, Mutex, Semaphore, Sessions } from "../../recipes/index.ts";
-import { fullTest } from "../support/size.ts";
+import { sized } from "../support/size.ts";
 import { until } from "../support/until.ts";
 import { Ensemble } from "./support/ensemble.ts";
 
 const HOST = "127.0.0.1";
+/** For each use: the clients in a round, and the late writes to see in all. */
 const TRIES = 20;
+const LATE_MIN = sized(1, 20);
+/** A round takes a third of it. */
+const SESSION_MS = sized(15_000, 30_000);
 /** The handshake must win a race between two threads of the leader, so not every write is applied. */
 const ROUNDS_MAX = 10;
 const LIMIT_MS = 60_000;
@@ -57,7 +61,7 @@ async function round(ensemble, root) {
       const path = `${root}/${name}-${index}`;
       await observer.create(name === "Semaphore" ? `${path}/locks` : path, "", { recursive: true });
       const balancer = await startBalancer([follower, follower, healthy]);
-      tries.push({ name, path, balancer, zk: await connect(balancer.address, { sessionTimeout: 30_000 }) });
+      tries.push({ name, path, balancer, zk: await connect(balancer.address, { sessionTimeout: SESSION_MS }) });
     }
   }
   // `retry` repeats a create only if the client has seen the last change of its parent.
@@ -93,15 +97,15 @@ async function round(ensemble, root) {
   return late.map(({ name }) => name);
 }
 
-fullTest("late writes on Apache: retry makes no duplicate, and no lock stays blocked", async () => {
+test("late writes on Apache: retry makes no duplicate, and no lock stays blocked", async () => {
   const config = { tickTime: 2000, syncLimit: 30, maxClientCnxns: 0, maxSessionTimeout: LIMIT_MS };
   const ensemble = await Ensemble.start({ kinds: ["apache", "apache", "apache"], config });
   onTestFinished(() => ensemble.close());
   const applied = Object.fromEntries(Object.keys(USES).map((name) => [name, 0]));
   const fewest = () => Math.min(...Object.values(applied));
   let rounds = 0;
-  while (fewest() < TRIES && rounds < ROUNDS_MAX)
+  while (fewest() < LATE_MIN && rounds < ROUNDS_MAX)
     for (const name of await round(ensemble, `/round-${++rounds}`)) applied[name]++;
   console.log(`writes applied late, of ${rounds * TRIES} tries each:`, applied);
-  expect(fewest()).toBeGreaterThanOrEqual(TRIES);
+  expect(fewest()).toBeGreaterThanOrEqual(LATE_MIN);
 });
