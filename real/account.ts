@@ -4,7 +4,7 @@ import { separatedPairs } from "../sim/faults/kinds/partition.ts";
 import { traitsOf } from "../sim/faults/table.ts";
 import type { FaultAccount } from "../sim/run/account.ts";
 import type { ControlFault } from "./control/records.ts";
-import { hostsIn } from "./control/records.ts";
+import { hostsIn, isSimulated } from "./control/records.ts";
 import type { FaultFacts } from "./fault-account.ts";
 import { faultAccountsOf, lengthOf } from "./fault-account.ts";
 import type { ServerFacts } from "./observe/server-facts.ts";
@@ -140,7 +140,7 @@ function spansOf({ strikes, servers, healthy }: Facts): Span[] {
     resolved.flatMap((fault): Span | [] => {
       if (fault.kind === "heal" || !hadEffect) return [];
       const isOpenEnded =
-        fault.kind === "cut" ? fault.how === "half" : fault.kind !== "expire" && traitsOf(fault).isDeferred;
+        fault.kind === "cut" ? fault.how === "half" : isSimulated(fault) && traitsOf(fault).isDeferred;
       const end = isOpenEnded ? Infinity : Math.min(from + lengthOf(fault), ...heals.filter((at) => at >= from));
       const isOfServers = hitsEnsemble(fault, servers);
       // A server's exit is reported a little after its signal, so a healthy period must outlast the fault clearly.

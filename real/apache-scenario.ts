@@ -38,7 +38,7 @@ const PROPERTIES: Readonly<Record<string, string>> = {
   maxNotificationInterval: "zookeeper.fastleader.maxNotificationInterval",
 } satisfies Partial<Record<Setting, string>>;
 /** With shorter ticks, JVMs that have just started time each other out. */
-const TICK_MIN = 500;
+export const APACHE_TICK_MIN = 500;
 
 function settingsOf({ config, ensemble }: Scenario): (readonly [name: string, value: string])[] {
   return Object.entries({ ...config, ...ensemble }).map(([name, value]) => [name, JSON.stringify(value)]);
@@ -46,7 +46,7 @@ function settingsOf({ config, ensemble }: Scenario): (readonly [name: string, va
 
 /** The factor by which the scenario's times are stretched, unless the user chooses one. */
 export function slowerForApache({ config }: Scenario): number {
-  return Math.ceil(TICK_MIN / (config.tickTime ?? FAST_ENSEMBLE.tickTime));
+  return Math.ceil(APACHE_TICK_MIN / (config.tickTime ?? FAST_ENSEMBLE.tickTime));
 }
 
 /** Throws a {@link StartError} if Apache ZooKeeper or Java is missing. */
@@ -56,10 +56,14 @@ export function requireApache(): void {
   if (error !== undefined) throw new StartError(`Apache's servers need java: ${error.message}`, ExitCode.invocation);
 }
 
-/** How to start a server, and the further lines of its zoo.cfg. */
-export function apacheServersOf(scenario: Scenario): { readonly launch: Launch; readonly lines: readonly string[] } {
+/** How to start a server, and the further lines of its zoo.cfg. `properties`: further system properties, as `key=value`. */
+export function apacheServersOf(
+  scenario: Scenario,
+  properties: readonly string[] = [],
+): { readonly launch: Launch; readonly lines: readonly string[] } {
   const settings = settingsOf(scenario);
   const flags = settings.flatMap(([name, value]) => (name in PROPERTIES ? `-D${PROPERTIES[name]}=${value}` : []));
+  flags.push(...properties.map((property) => `-D${property}`));
   const lines = settings.flatMap(([name, value]) => (KEYS.includes(name) ? `${name}=${value}` : []));
   const classPath = apacheClassPath();
   return {

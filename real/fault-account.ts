@@ -48,6 +48,7 @@ export function hasTarget(world: AnyWorld, proxy: FaultProxy, fault: Fault): boo
 }
 
 export function lengthOf(fault: ControlFault): Millis {
+  if (fault.kind === "strand") return fault.lasts;
   return fault.kind === "expire" ? 0 : writtenLengthOf(fault);
 }
 

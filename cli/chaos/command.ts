@@ -5,12 +5,15 @@ import { InvalidArgumentError, Option } from "commander";
 import { linkTo } from "../../core/base/manual.ts";
 import { prepareDirectory } from "../../net/directories.ts";
 import { StartError } from "../../net/start-error.ts";
+import { APACHE_TICK_MIN, requireApache } from "../../real/apache-scenario.ts";
 import type { Category } from "../../real/chaos/faults.ts";
-import { CATEGORIES, DEFAULT_CATEGORIES } from "../../real/chaos/faults.ts";
-import type { Settings } from "../../real/chaos/schedule.ts";
+import { CATEGORIES, DEFAULT_CATEGORIES, STRANDED } from "../../real/chaos/faults.ts";
+import type { NumericSetting, Settings } from "../../real/chaos/schedule.ts";
 import { CLIENTS_MAX, DEFAULTS, RANGES, readSchedule } from "../../real/chaos/schedule.ts";
+import { APACHE_SESSION_MIN } from "../../real/chaos/servers.ts";
 import type { Workload } from "../../real/chaos/workload.ts";
 import { HOSTS_PLACEHOLDER } from "../../real/chaos/workload.ts";
+import { STRAND_SERVERS_MIN } from "../../real/control/records.ts";
 import { HAS_TERMINAL } from "../../real/servers/signals.ts";
 import { configLines } from "../options/config-line.ts";
 import { whole } from "../options/integer.ts";
@@ -36,7 +39,7 @@ const REPLAY_DEFAULTS = { runs: 1, shrinkSeconds: 0, repeat: 0 };
 export function register(command: Command): void {
   // Without commander's defaults, so that only given options override a schedule file.
   const setting = (flags: string, about: string, unit?: TimeUnit): Option => {
-    const name = new Option(flags).attributeName() as keyof Settings;
+    const name = new Option(flags).attributeName() as NumericSetting;
     const parse = unit === undefined ? whole(...RANGES[name]) : wholeDuration(unit, ...RANGES[name]);
     return new Option(flags, `${about} (default: ${DEFAULTS[name]})`).argParser(parse);
   };
@@ -63,6 +66,10 @@ export function register(command: Command): void {
     .option("--port <port>", "the first of the ports that clients connect to (default: free ones)", whole(1, PORT_MAX))
     .option("--set <key=value>", "a line for every server's zoo.cfg; can be repeated", configLines("enforceQuota=true"))
     .addOption(setting("--servers <n>", "servers in the ensemble"))
+    .option(
+      "--apache",
+      `run Apache ZooKeeper (Debian's package, or the release in VIVARIUM_APACHE), and add the fault ${STRANDED}`,
+    )
     .option(
       "--faults <list>",
       `place only these: ${CATEGORIES.join(", ")}; or none (default: all but the last three)`,
@@ -118,10 +125,16 @@ ${HOSTS_PLACEHOLDER} works there too. --duration begins once every copy has a
 session, and the time under faults is added. A copy may exit earlier with 0.
 Without --duration, --check runs when the commands have finished.
 
+With --apache, a tick is a tenth of --session-timeout, but at least 500 ms, and
+--session-timeout is at least 2000 ms. syncLimit is 2.5 session timeouts, unless
+--set changes it. The fault "twin" is refused, and so is a "fact" trigger other
+than "established". The commits in a timeline are read from the servers' logs.
+
 A schedule file is JSON with comments, of up to 1 MiB and 1,000 faults. It may
-also set seed, servers, clients, sessionTimeout, grace, timeout and duration,
-which the options override. Its containerCheck is the interval for removing
-empty containers, by default one minute. A time is at most a day, or "forever".
+also set seed, servers, clients, sessionTimeout, grace, timeout, duration and
+apache, which the options override. Its containerCheck is the interval for
+removing empty containers, by default one minute. A time is at most a day, or
+"forever".
 
 - "delay": 100, beside "when", postpones the fault by 100 ms.
 - A "write" trigger fires at the reply, also with "committed" or "applied".
@@ -132,6 +145,9 @@ empty containers, by default one minute. A time is at most a day, or "forever".
   fault waits for the next such request.
 - A "cut" that a reply triggers resets that client's connection, whichever
   server it names.
+- A "strand" cuts the follower of the client in "host" off from the other
+  servers, for the time in "lasts". Until then, the clients are connected to the
+  followers in turn, whichever server they dial.
 - After a "crash" or "stop", a command starts again.
 - Generated faults never lose a SASL reply. To lose one, schedule a "cut" at
   "says": "sasl". kazoo then reports AUTH_FAILED, and closes for good.
@@ -170,7 +186,9 @@ async function chaos(command: readonly string[], options: ChaosOptions): Promise
 
 function invocationOf(command: readonly string[], options: ChaosOptions): Invocation {
   const { with: others = [], check, port, set = [], keep = [], schedule } = options;
-  const given: Partial<Settings> = Object.fromEntries(Object.entries(options).filter(([key]) => key in RANGES));
+  const given: Partial<Settings> = Object.fromEntries(
+    Object.entries(options).filter(([key]) => key in RANGES || key === "apache"),
+  );
   const settings = schedule === undefined ? { ...DEFAULTS, ...given } : readSchedule(schedule, given, others.length);
   const clients = settings.clients + others.length;
   if (clients > CLIENTS_MAX)
@@ -178,14 +196,32 @@ function invocationOf(command: readonly string[], options: ChaosOptions): Invoca
   const ports = clients * settings.servers;
   if (port !== undefined && port + ports - 1 > PORT_MAX)
     throw new UsageError(`--port: ${ports} ports are needed, so the first can be ${PORT_MAX - ports + 1} at most`);
+  const faults = faultsOf(settings, options.faults);
+  if (settings.apache) checkApache(settings);
   prepareDirectory(options.out, "--out");
   const choices = {
     ...(schedule === undefined ? GENERATED_DEFAULTS : REPLAY_DEFAULTS),
-    faults: DEFAULT_CATEGORIES,
+    faults,
     span: Infinity,
     ...options,
   };
   return new Invocation({ command, with: others, check, port, set, keep }, settings, choices);
+}
+
+function faultsOf({ apache, servers }: Settings, chosen: readonly Category[] | undefined): readonly Category[] {
+  const canStrand = apache === true && servers >= STRAND_SERVERS_MIN;
+  if (chosen === undefined) return canStrand ? [...DEFAULT_CATEGORIES, STRANDED] : DEFAULT_CATEGORIES;
+  if (chosen.includes(STRANDED) && !canStrand)
+    throw new UsageError(`--faults ${STRANDED} needs --apache, and ${STRAND_SERVERS_MIN} servers or more`);
+  return chosen;
+}
+
+function checkApache({ sessionTimeout }: Settings): void {
+  if (sessionTimeout < APACHE_SESSION_MIN)
+    throw new UsageError(
+      `--apache needs a --session-timeout of ${APACHE_SESSION_MIN} ms or more, because its servers need ticks of ${APACHE_TICK_MIN} ms`,
+    );
+  requireApache();
 }
 
 function notEmpty(text: string): string {
@@ -207,6 +243,8 @@ function categories(text: string): Category[] {
   const names = (
     text === "none" ? [] : text.split(",").map((name) => FAULT_ALIASES.get(name.trim()) ?? name.trim())
   ) as Category[];
-  if (names.every((name) => CATEGORIES.includes(name))) return names;
-  throw new InvalidArgumentError(`Write none, or some of ${CATEGORIES.join(",")}.`);
+  if (names.every((name) => CATEGORIES.includes(name) || name === STRANDED)) return names;
+  throw new InvalidArgumentError(
+    `Write none, or some of ${CATEGORIES.join(",")}. With --apache, there is also ${STRANDED}.`,
+  );
 }

@@ -56,9 +56,9 @@ export class Invocation {
 
   /** Returns the exit code. */
   async run(signal: AbortSignal): Promise<number> {
-    const { servers, clients, sessionTimeout } = this.#given;
+    const { servers, clients, sessionTimeout, apache } = this.#given;
     print(
-      `${plural(this.#choices.runs, "run")} with ${plural(servers, "server")} and ${plural(clients + this.#workload.with.length, "client")}; sessions time out after ${sessionTimeout} ms.`,
+      `${plural(this.#choices.runs, "run")} with ${plural(servers, apache ? "Apache server" : "server")} and ${plural(clients + this.#workload.with.length, "client")}; sessions time out after ${sessionTimeout} ms.`,
     );
     print(NOT_DETERMINISTIC);
     this.#report();
@@ -169,6 +169,7 @@ export class Invocation {
     const flags = Object.entries(options).flatMap(([name, values]) =>
       [values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
     );
+    if (this.#given.apache) flags.unshift("--apache");
     return `npx vivarium chaos ${["--schedule", path.join(directory, "schedule.json"), ...flags, "--", ...command].map(quoted).join(" ")}`;
   }
 

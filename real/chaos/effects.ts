@@ -7,7 +7,7 @@ import type { Facts } from "../account.ts";
 import { hitsEnsemble } from "../account.ts";
 import type { CommandHost } from "../control/command-host.ts";
 import type { Injector, Struck } from "../control/injector.ts";
-import { hostsIn } from "../control/records.ts";
+import { hostsIn, isSimulated } from "../control/records.ts";
 import { Logs } from "../observe/txn-logs.ts";
 import { EAGER_CONTAINER_CHECK, isContainerRemoval } from "./faults.ts";
 import type { Settings } from "./schedule.ts";
@@ -97,5 +97,5 @@ export class Effects {
 
 /** After such a fault the proxy reads a client's bytes long after they were sent. */
 function holdsBytes(fault: ControlFault): boolean {
-  return fault.kind !== "expire" && ["connectivity", "bandwidth"].includes(traitsOf(fault).slows);
+  return isSimulated(fault) && ["connectivity", "bandwidth"].includes(traitsOf(fault).slows);
 }

@@ -7,6 +7,7 @@ import type { ControlFault, Planned } from "../control/records.ts";
 import { COPY, lagsReaders, READERS } from "../control/records.ts";
 import type { Settings } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
+import { APACHE_SYNC_LIMIT } from "./servers.ts";
 
 export const DEFAULT_CATEGORIES = [
   "lost-reply",
@@ -20,7 +21,9 @@ export const DEFAULT_CATEGORIES = [
 ] as const;
 /** Only on request, because a test that passes under the others need not expect them. */
 export const OPTIONAL_CATEGORIES = ["crash", "down-at-start", "lagging-reader"] as const;
-export type Category = (typeof DEFAULT_CATEGORIES | typeof OPTIONAL_CATEGORIES)[number];
+/** Only on Apache's servers, and there by default. Vivarium's followers stop serving before a session can expire. */
+export const STRANDED = "stranded-follower";
+export type Category = (typeof DEFAULT_CATEGORIES | typeof OPTIONAL_CATEGORIES)[number] | typeof STRANDED;
 export const CATEGORIES: readonly Category[] = [...DEFAULT_CATEGORIES, ...OPTIONAL_CATEGORIES];
 export type FaultName = Category | "leader-partition";
 
@@ -59,7 +62,7 @@ export function recordsOf(name: FaultName, site: Site): Planned[] {
 }
 
 function faultOf(name: FaultName, { host, mustExpire, uses, settings, prng }: Site): ControlFault {
-  const { sessionTimeout, servers } = settings;
+  const { sessionTimeout, servers, apache } = settings;
   // Well above or well below the session timeout, so that the outcome recurs.
   const lasts = Math.round(sessionTimeout * (mustExpire || prng.chance(3, 4) ? 1.5 : 0.2));
   switch (name) {
@@ -80,8 +83,13 @@ function faultOf(name: FaultName, { host, mustExpire, uses, settings, prng }: Si
       return { kind: "crash", host: "servers", seed: 0, down: uses === 1 ? BEYOND_START_TIMEOUTS : lasts };
     case "leader-kill":
       return { kind: "crash", host: "leader", seed: 0, down: 100 * (1 + prng.below(10)) };
-    case "leader-partition":
-      return { kind: "partition", groups: [["leader"], ["followers"]], lasts: sessionTimeout };
+    case "leader-partition": {
+      // The followers elect another leader only after `syncLimit`.
+      const sessions = apache ? APACHE_SYNC_LIMIT + 1 : 1;
+      return { kind: "partition", groups: [["leader"], ["followers"]], lasts: Math.round(sessions * sessionTimeout) };
+    }
+    case STRANDED:
+      return { kind: "strand", host, lasts: 2 * sessionTimeout };
     case "latency": {
       const by = 5 + prng.below(Math.floor(sessionTimeout / 20));
       return { kind: "slow", from: "servers", to: host, by, lasts: sessionTimeout };
@@ -112,6 +120,7 @@ export function isContainerRemoval(fault: ControlFault): boolean {
 
 /** The category of a fault from a file or the control API. A fault that fits none is named by its kind. */
 export function categoryOf({ when, fault }: Pick<Struck, "when" | "fault">): string {
+  if (fault.kind === "strand") return STRANDED;
   if (fault.kind === "slow") return lagsReaders(fault) ? "lagging-reader" : "latency";
   if (fault.kind === "crash" && fault.host === "leader") return "leader-kill";
   if (fault.kind !== "cut" || when === undefined) return fault.kind;

@@ -12,6 +12,7 @@ import { Refusal } from "./refusal.ts";
 import type { Schedule } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
 import type { Sections } from "./sections.ts";
+import { tickOf } from "./servers.ts";
 import { tailOf } from "./trace.ts";
 import { START_MS, waitFor } from "./wait.ts";
 import type { Workload } from "./workload.ts";
@@ -47,8 +48,8 @@ export interface Parts {
 
 /** In session timeouts. A library's delay between reconnects grows during an outage. */
 const RECONNECT_WITHIN = 5;
-/** In session timeouts: one, and the ticks by which the leader rounds it up. */
-const EXPIRED_AFTER = 1.25;
+/** The ticks by which an expiry can follow the session timeout. */
+const EXPIRY_TICKS = 2.5;
 
 const ENDED_EARLY =
   "in some run every copy exited before --duration was over. A service must stay in the foreground: what it leaves behind is killed.";
@@ -96,12 +97,13 @@ export class Phases {
       const end = performance.now() + timeouts * schedule.sessionTimeout;
       return () => performance.now() >= end;
     };
+    const expiredAfter = 1 + (EXPIRY_TICKS * tickOf(schedule)) / schedule.sessionTimeout;
     if (injector.struck.length === 0) {
       // A command may have exited without closing its session.
       const { open, attached } = sessions;
       const isAbandoned =
         open.length > attached.length || open.some(({ client }) => commands.hosts.get(client)?.finished);
-      return isAbandoned && workload.check !== undefined ? this.#until(after(EXPIRED_AFTER)) : undefined;
+      return isAbandoned && workload.check !== undefined ? this.#until(after(expiredAfter)) : undefined;
     }
     injector.heal();
     const isUp = (): boolean => ensemble.world.servers.every(({ running, stopping }) => running && !stopping);
@@ -117,7 +119,7 @@ export class Phases {
         `${name} did not reconnect within ${RECONNECT_WITHIN} session timeouts after the faults had healed.`,
       );
     // The check must not see the nodes of abandoned sessions.
-    return failure ?? this.#until(after(EXPIRED_AFTER));
+    return failure ?? this.#until(after(expiredAfter));
   }
 
   async #check(): Promise<Failure | undefined> {

@@ -15,7 +15,7 @@ import type { Struck } from "../control/injector.ts";
 import type { ControlFault, Planned } from "../control/records.ts";
 import { HOLDER } from "../control/records.ts";
 import type { Category, FaultName } from "./faults.ts";
-import { EAGER_CONTAINER_CHECK, faultNames, OPTIONAL_CATEGORIES, recordsOf } from "./faults.ts";
+import { EAGER_CONTAINER_CHECK, faultNames, OPTIONAL_CATEGORIES, recordsOf, STRANDED } from "./faults.ts";
 import { Alignment, shapeOf } from "./alignment.ts";
 import type { Point, Recording } from "./points.ts";
 import { pointsOf, recoveryPointsOf, requestTriggerOf, triggerOf } from "./points.ts";
@@ -38,7 +38,8 @@ type Proposal = Placement<Recorded, Point>;
  * client that wakes from a pause inside a partition cannot know in time that it lost its lock.
  */
 const ROTATION = ["recovery", "expire", "outage", "partition", "pause"] as const;
-const LONG = ["expire", "outage", "partition", "pause", ...OPTIONAL_CATEGORIES] as const;
+const APACHE_ROTATION = ["recovery", STRANDED, "expire", "outage", STRANDED, "partition", "pause"] as const;
+const LONG = ["expire", "outage", "partition", "pause", ...OPTIONAL_CATEGORIES, STRANDED] as const;
 const SHORT: readonly FaultName[] = ["leader-kill", "leader-partition", "latency", "container-removal"];
 const PROPOSALS = 5000;
 const LOST_REPLIES_MAX = 16;
@@ -117,7 +118,8 @@ export class Placer {
 
   next(seed: number): Schedule {
     const all = Array.from({ length: PROPOSALS }, () => this.#planner.next() ?? []).flat();
-    const rotation = [...ROTATION, ...OPTIONAL_CATEGORIES.filter((name) => this.#search.faults.includes(name))];
+    const usual = this.#search.faults.includes(STRANDED) ? APACHE_ROTATION : ROTATION;
+    const rotation = [...usual, ...OPTIONAL_CATEGORIES.filter((name) => this.#search.faults.includes(name))];
     const turn = rotation[seed % rotation.length]!;
     const deeper = all.filter(({ schedule }) => schedule !== this.#baseline);
     if (turn === "recovery" && deeper.length > 0) return this.#extend(this.#leastTried(deeper), seed);
@@ -129,7 +131,8 @@ export class Placer {
     const long = possible.find((name) => name === turn) ?? possible[seed % possible.length];
     if (long !== undefined) chosen.push(this.#leastTried(this.#preferred(long, of(long))));
     // Stale holders overlap only briefly after an outage, and another reconnect or a delay would outlast that.
-    const isAlone = long === "outage" && chosen[0]!.point.type === "entry";
+    // A reconnect or an election would also take a client away from its stranded follower.
+    const isAlone = long === STRANDED || (long === "outage" && chosen[0]!.point.type === "entry");
     const lost = isAlone ? [] : this.#lostReplies(of("lost-reply"));
     // Another election would set off the trigger that waits for the end of the outage.
     const short = SHORT.filter((name) => of(name).length > 0 && !(long === "outage" && name.startsWith("leader")));
@@ -189,6 +192,7 @@ export class Placer {
   #preferred(name: FaultName, proposals: Proposal[]): Proposal[] {
     const uses = this.#uses.get(name) ?? 0;
     this.#uses.set(name, uses + 1);
+    if (name === STRANDED) return this.#preferredForStranding(uses, proposals);
     const entries = proposals.filter(({ point }) => point.type === "entry");
     const prefersEntry = name === "outage" ? uses % 4 < 3 : uses % 2 === 0;
     // Earliest first, since no client waits behind the last holder.
@@ -200,6 +204,18 @@ export class Placer {
     return waits
       .filter((one) => timesOf(one) === fewest)
       .map((point) => ({ schedule: this.#baseline, point, fault: name }));
+  }
+
+  /**
+   * In turn: an entry to a critical section, a time in which a client works without requests, and any point. A client
+   * that writes just after its entry notices the fault there, because its pings wait behind the write.
+   */
+  #preferredForStranding(uses: number, proposals: Proposal[]): Proposal[] {
+    const waiting = new Set(this.#waits.map(({ step }) => step));
+    const entries = proposals.filter(({ point }) => point.type === "entry");
+    const working = proposals.filter(({ point }) => point.type === "idle" && !waiting.has(point.step));
+    const preferred = [entries, working].slice(uses % 3).find((some) => some.length > 0);
+    return preferred?.sort((a, b) => a.point.step.at - b.point.step.at) ?? proposals;
   }
 
   #leastUsed(names: readonly FaultName[]): FaultName {

@@ -41,7 +41,7 @@ const HANDSHAKE = ["session", "sasl", "auth"];
 const IDLE_MS = 300;
 /** A client with a watch counts as waiting if it gets nothing for so long, or if it next gets an event. */
 const WAIT_MS = 100;
-const FAULTS_OF_WAIT: readonly FaultName[] = ["expire", "outage", "partition", "pause"];
+const FAULTS_OF_WAIT: readonly FaultName[] = ["expire", "outage", "partition", "pause", "stranded-follower"];
 /** The steps of a recovery, from the reconnect on. */
 const RECOVERY_STEPS = 4;
 

@@ -9,18 +9,15 @@ import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
 import { PacketLog } from "../../sim/wire/packet-log.ts";
-import type { Scenario } from "../../sim/scenario/scenario.ts";
-import { scenario } from "../../sim/scenario/scenario.ts";
 import type { RealAccount } from "../account.ts";
 import { accountOf, stallsOf } from "../account.ts";
 import type { Struck } from "../control/injector.ts";
 import { Injector } from "../control/injector.ts";
 import { COPY } from "../control/records.ts";
 import { RealEnsemble } from "../ensemble.ts";
-import { withDefaults } from "../adapt-scenario.ts";
+import { CommitReader } from "../observe/commit-reader.ts";
 import type { LocalServer } from "../servers/layout.ts";
 import { makeRunDirectory, removeRunDirectory } from "../servers/run-directory.ts";
-import { ServerProcess } from "../servers/server-process.ts";
 import { RunClock } from "./clock.ts";
 import { Commands } from "./commands.ts";
 import { controlRoutes } from "./control-routes.ts";
@@ -38,13 +35,16 @@ import { Refusal } from "./refusal.ts";
 import type { Schedule } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
 import { Sections } from "./sections.ts";
+import type { ServerSetup } from "./servers.ts";
+import { scenarioOf, serverSetupOf } from "./servers.ts";
+import { spreadOverFollowers } from "./spread.ts";
 import { StepLog } from "./steps.ts";
 import type { Rendered } from "./trace.ts";
 import { Trace } from "./trace.ts";
 import { START_MS, waitFor } from "./wait.ts";
 import { Watches } from "./watches.ts";
 import type { Workload } from "./workload.ts";
-import { checkServerConfig, commandsOf, serverLines } from "./workload.ts";
+import { checkServerConfig, commandsOf } from "./workload.ts";
 
 export interface Evidence extends Rendered {
   /** For a hang: the watches that the clients wait on, as lines. */
@@ -71,7 +71,6 @@ export interface Outcome extends Pick<RunFacts, "faults" | "sessions"> {
   readonly failure: (Failure & Evidence) | undefined;
 }
 
-const TICKS_PER_SESSION = 10;
 const RESTART_MICROS = 100_000;
 
 /** Leaves no process or directory behind. Throws the signal's reason, or a {@link Refusal} if the run tested nothing. */
@@ -83,8 +82,9 @@ export async function runOnce(
   runSeed: string = String(schedule.seed),
 ): Promise<Outcome> {
   signal.throwIfAborted();
+  const setup = serverSetupOf(workload, schedule);
   const directory = makeRunDirectory();
-  const run = new Run(workload, schedule, directory, signal);
+  const run = new Run(workload, schedule, setup, directory, signal);
   const cleanUp = (): void => {
     run.kill();
     removeRunDirectory(directory);
@@ -98,15 +98,10 @@ export async function runOnce(
   }
 }
 
-function scenarioOf({ seed, servers, sessionTimeout }: Schedule): Scenario {
-  const tickTime = Math.ceil(sessionTimeout / TICKS_PER_SESSION);
-  const config = { tickTime, minSessionTimeout: sessionTimeout, maxSessionTimeout: sessionTimeout };
-  return withDefaults(scenario({ name: "chaos", seed, voters: servers, config }));
-}
-
 class Run {
   readonly #workload: Workload;
   readonly #schedule: Schedule;
+  readonly #setup: ServerSetup;
   readonly #directory: string;
   readonly #shared: string;
   readonly #interrupt: AbortSignal;
@@ -122,15 +117,17 @@ class Run {
   readonly #copies: readonly string[];
   readonly #steps: StepLog;
   #recorder: Recorder | undefined;
+  #commits: CommitReader | undefined;
   #clock: RunClock | undefined;
   #servers: readonly LocalServer[] = [];
   #control: ControlServer | undefined;
   #together = false;
   #wasSpread = false;
 
-  constructor(workload: Workload, schedule: Schedule, directory: string, signal: AbortSignal) {
+  constructor(workload: Workload, schedule: Schedule, setup: ServerSetup, directory: string, signal: AbortSignal) {
     this.#workload = workload;
     this.#schedule = schedule;
+    this.#setup = setup;
     this.#directory = directory;
     this.#shared = path.resolve(directory, "shared");
     this.#interrupt = signal;
@@ -142,7 +139,7 @@ class Run {
     this.#watches = new Watches(network);
     // After the watches and before the injector's taps, so that a step is recorded before the fault that it triggers.
     new PacketLog(["client"], (...line) => this.#onPacket(...line), { pings: true }).listen(network);
-    const injector = (this.#injector = new Injector(this.#ensemble));
+    const injector = (this.#injector = new Injector(this.#ensemble, schedule));
     this.#commands = new Commands(injector, {
       printed: (client, line) => {
         this.#clock?.active();
@@ -245,18 +242,19 @@ class Run {
         if (this.#injector.struck.length > 0) this.#ensemble.world.host(server).startLater(RESTART_MICROS);
         else this.#abort.abort(new Refusal(what));
       },
-      (server, events) => new ServerProcess(server, events, { bundled: true, flags: true }),
+      this.#setup.launch,
       { onError: ({ message }) => this.#abort.abort(new Refusal(message)) },
     );
   }
 
   async #start(runSeed: string): Promise<RunClock> {
     const [injector, commands, schedule] = [this.#injector, this.#commands, this.#schedule];
-    this.#servers = await this.#ensemble.layOut(this.#directory, serverLines(this.#workload, schedule));
+    this.#servers = await this.#ensemble.layOut(this.#directory, this.#setup.lines);
     checkServerConfig(this.#servers[0]!.configFile);
     await this.#ensemble.start(async (message, condition) => {
       if (!(await waitFor(condition, START_MS, this.#signal))) throw new Refusal(`${message} after ${START_MS} ms`);
     });
+    if (schedule.apache) this.#commits = new CommitReader(this.#ensemble);
     this.#control = await serveControl(controlRoutes(injector, this.#sections, this.#signal));
     const all = commandsOf(this.#workload, schedule);
     commands.env = {
@@ -268,6 +266,7 @@ class Run {
     };
     await commands.addClients(all, this.#workload.port);
     this.#recorder = new Recorder(injector, scenarioOf(schedule), schedule);
+    spreadOverFollowers(injector, schedule.faults);
     const timed = schedule.faults.filter(({ when }) => "at" in when);
     for (const planned of schedule.faults) if (!timed.includes(planned)) injector.arm(planned);
     injector.sessions.onConnected = (client) => {
@@ -288,6 +287,8 @@ class Run {
   #onPacket(from: string, to: string, line: string): void {
     if (!line.startsWith("connect")) this.#effects.packetFrom(from);
     if (line === "PING") return;
+    // A commit must be recorded before the reply or the event that it causes.
+    if (this.#ensemble.names.includes(from)) this.#commits?.poll();
     this.#clock?.active();
     this.#step(to, line);
     if (this.#copies.includes(to)) this.#injector.replied(from, to, line);
@@ -313,6 +314,7 @@ class Run {
 
   async #end(): Promise<void> {
     this.#abort.abort();
+    this.#commits?.stop();
     this.#recorder?.stop();
     this.#trace.stop();
     this.#injector.disarm();

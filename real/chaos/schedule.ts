@@ -6,7 +6,7 @@ import type { Planned } from "../control/records.ts";
 import { FAULTS_MAX, plannedSchema } from "../control/records.ts";
 import { parseJson } from "../../sim/base/json.ts";
 import type { Schema } from "../../sim/base/schema.ts";
-import { atMost, exactly, natural, plain, read } from "../../sim/base/schema.ts";
+import { atMost, exactly, flag, natural, plain, read } from "../../sim/base/schema.ts";
 import { Refusal } from "./refusal.ts";
 
 export interface Settings {
@@ -23,14 +23,17 @@ export interface Settings {
   readonly duration?: number;
   /** How often the servers remove empty containers. Absent: every minute, as in Apache. */
   readonly containerCheck?: Millis;
+  /** The servers are Apache ZooKeeper's. */
+  readonly apache?: boolean;
 }
+export type NumericSetting = Exclude<keyof Settings, "apache">;
 export interface Schedule extends Settings {
   readonly faults: readonly Planned[];
 }
 
 export const CLIENTS_MAX = 32;
 export const DEFAULTS: Settings = { seed: 1, servers: 3, clients: 1, sessionTimeout: 2000, grace: 1000, timeout: 60 };
-export const RANGES: Readonly<Record<keyof Settings, readonly [number, number]>> = {
+export const RANGES: Readonly<Record<NumericSetting, readonly [number, number]>> = {
   seed: [0, Number.MAX_SAFE_INTEGER],
   servers: [1, 7],
   clients: [1, CLIENTS_MAX],
@@ -43,11 +46,11 @@ export const RANGES: Readonly<Record<keyof Settings, readonly [number, number]>>
 const VERSION = 1;
 const FILE_BYTES_MAX = 1024 * 1024;
 
-function inRange(name: keyof Settings): Schema<number> {
+function inRange(name: NumericSetting): Schema<number> {
   const [min, max] = RANGES[name];
   return v.pipe(atMost(natural, max), v.minValue(min, `expected ${min} or more`));
 }
-function setting(name: Exclude<keyof Settings, "duration" | "containerCheck">): Schema<number> {
+function setting(name: Exclude<NumericSetting, "duration" | "containerCheck">): Schema<number> {
   return v.optional(inRange(name), DEFAULTS[name]);
 }
 
@@ -61,6 +64,7 @@ const FILE = exactly({
   timeout: setting("timeout"),
   duration: v.exactOptional(inRange("duration")),
   containerCheck: v.exactOptional(inRange("containerCheck")),
+  apache: v.exactOptional(flag),
   faults: v.pipe(
     v.array(v.unknown(), "expected a list"),
     v.maxLength(FAULTS_MAX, `expected ${FAULTS_MAX} faults at most`),
@@ -89,7 +93,12 @@ export function readSchedule(file: string, given: Partial<Settings>, others: num
   const { version: _version, ...stored } = read(FILE, Array.isArray(input) ? { faults: input } : input, refuse);
   const settings = { ...stored, ...given };
   const clients = numbered("client", settings.clients + others);
-  const planned = plannedSchema({ servers: numbered("server", settings.servers), clients, processes: clients });
+  const planned = plannedSchema({
+    servers: numbered("server", settings.servers),
+    clients,
+    processes: clients,
+    apache: settings.apache,
+  });
   return { ...settings, ...read(v.object({ faults: v.array(planned) }), settings, refuse) };
 }
 

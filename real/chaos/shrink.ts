@@ -77,7 +77,8 @@ function aimedAtFirstHolder(faults: readonly Planned[], section: string | undefi
       // The partition that ends an outage names every client.
       .filter(
         ({ fault }) =>
-          ["expire", "pause"].includes(fault.kind) || (fault.kind === "partition" && fault.groups[0]?.length === 1),
+          ["expire", "pause", "strand"].includes(fault.kind) ||
+          (fault.kind === "partition" && fault.groups[0]?.length === 1),
       )
       .flatMap(({ fault }) =>
         resolveRoles(fault, (name) => [name === COPY || name.startsWith("client") ? HOLDER : name]),

@@ -114,7 +114,7 @@ export class Trace {
       log.said(client, text);
     }
     const opening = [
-      `${name}: ${plural(servers.length, "server")}, ${plural(clients.length, "client")}, ${plural(struck.length, "fault")}.`,
+      `${name}: ${plural(servers.length, hosts.apache ? "Apache server" : "server")}, ${plural(clients.length, "client")}, ${plural(struck.length, "fault")}.`,
       NOT_DETERMINISTIC,
       ...[...this.#printed].flatMap(([client, { leftOut }]) =>
         leftOut > 0

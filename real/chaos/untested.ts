@@ -1,8 +1,9 @@
 /** Reads the accounts of a campaign's runs, and says which bugs they could not have found. */
 import type { Millis } from "../../core/actor.ts";
 import { cite } from "../../core/base/manual.ts";
-import { lagsReaders } from "../control/records.ts";
+import { lagsReaders, STRAND_SERVERS_MIN } from "../control/records.ts";
 import type { Category } from "./faults.ts";
+import { STRANDED } from "./faults.ts";
 import { withWildcards } from "./points.ts";
 import type { Outcome } from "./run.ts";
 import type { Settings } from "./schedule.ts";
@@ -32,6 +33,7 @@ export class Untested {
   #wasDownAtStart = false;
   #wasSpread = false;
   #hasLagged = false;
+  #wasStranded = false;
 
   constructor(settings: Settings, placed: readonly Category[] = []) {
     this.#placed = placed;
@@ -42,6 +44,9 @@ export class Untested {
     this.#wasSpread ||= wasSpread;
     this.#hasLagged ||= account.faults.some(
       ({ index, struckAt }) => struckAt !== undefined && lagsReaders(faults[index]!.fault),
+    );
+    this.#wasStranded ||= account.faults.some(
+      ({ index, struckAt }) => struckAt !== undefined && faults[index]!.fault.kind === "strand",
     );
     const places = new Map<string, number>();
     for (const { section: name, outcome, lasted } of account.sections) {
@@ -98,6 +103,13 @@ export class Untested {
       yield `clients used different servers, but no reader's server lagged, so a read that lacks a sync would pass too. ${this.#toTry("lagging-reader")}`;
     else if (!this.#hasLagged && this.#placed.includes("lagging-reader"))
       yield "lagging-reader needs a writer and a reader that are connected to different servers at the same time, and no run had them.";
+    if (this.#settings.apache && !this.#wasStranded) {
+      const advice =
+        this.#settings.servers < STRAND_SERVERS_MIN
+          ? `That needs ${STRAND_SERVERS_MIN} servers.`
+          : this.#toTry(STRANDED);
+      yield `no client's follower was cut off from the other servers, so a holder that stops only on a disconnect would pass too. ${advice}`;
+    }
     if (!this.#wasKilled)
       yield `no command was killed and restarted while its session lived on. ${this.#toTry("crash")}`;
     if (!this.#wasDownAtStart)

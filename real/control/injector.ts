@@ -3,10 +3,11 @@ import { isDeepStrictEqual } from "node:util";
 import { cutAtAnyServer } from "../any-server.ts";
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
+import type { Partition } from "../../sim/faults/kinds/partition.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { RealEnsemble } from "../ensemble.ts";
 import { monotonicMicros } from "../servers/messages.ts";
-import type { ControlFault, Hosts, Planned } from "./records.ts";
+import type { ControlFault, Hosts, Planned, Strand } from "./records.ts";
 import { ANY, COPY, FAULTS_MAX, HOLDER, isAtCopy, lagsReaders, READERS, resolveRoles } from "./records.ts";
 import type { Session } from "./sessions.ts";
 import { ProxiedSessions } from "./sessions.ts";
@@ -37,9 +38,11 @@ export class Injector {
   onNote: (client: string, text: string) => void = () => {};
   /** The waiting faults, each with the number of output lines, or replies to copies, that have matched its trigger. */
   readonly #armed = new Map<Planned, number>();
+  readonly #apache: boolean | undefined;
 
   /** Create it before the servers start. */
-  constructor(ensemble: RealEnsemble) {
+  constructor(ensemble: RealEnsemble, { apache }: Pick<Hosts, "apache"> = {}) {
+    this.#apache = apache;
     this.ensemble = ensemble;
     this.sessions = new ProxiedSessions(ensemble);
     ensemble.world.decodeAllPackets();
@@ -54,7 +57,7 @@ export class Injector {
   get hosts(): Hosts {
     const { names, world } = this.ensemble;
     const processes = [...world.hosts()].map(({ name }) => name).filter((name) => this.clients.has(name));
-    return { servers: names, clients: [...this.clients.keys()], processes };
+    return { servers: names, clients: [...this.clients.keys()], processes, apache: this.#apache };
   }
 
   /** Opens proxy ports for the next client, and returns its name. */
@@ -105,7 +108,9 @@ export class Injector {
   strike(fault: ControlFault, when?: When, roles: TriggerRoles = {}): ControlFault[] {
     const resolved = resolveRoles(fault, (name) =>
       name === COPY || name === READERS ? roles[name]! : this.#resolve(name),
-    ).filter((one) => this.#hasTarget(one));
+    )
+      .flatMap((one) => (one.kind === "strand" ? this.#partitionFor(one) : one))
+      .filter((one) => this.#hasTarget(one));
     if (resolved.length > 0) this.#record(fault, when, resolved);
     for (const one of resolved) {
       if (one.kind === "expire") for (const session of this.sessionsOf(one.host)) this.#expire(session);
@@ -171,6 +176,16 @@ export class Injector {
       (one) => one.fault.kind === "cut" && isDeepStrictEqual(one.when, when),
     );
     return twins.length > 1 ? undefined : cutAtAnyServer(fault, client, names);
+  }
+
+  /** Empty while the client has no connection to a follower. */
+  #partitionFor({ host, lasts }: Strand): Partition[] {
+    const { names, events } = this.ensemble;
+    const follower = this.sessions.attached.findLast(
+      ({ client, server }) => client === host && events.roleOf(server).role === "following",
+    )?.server;
+    if (follower === undefined) return [];
+    return [{ kind: "partition", groups: [[follower], names.filter((name) => name !== follower)], lasts }];
   }
 
   #expire({ id, client }: Session): void {

@@ -1,23 +1,30 @@
 /**
- * Validates and describes the faults for real processes: the simulator's that they support, and `expire`. A fault may
- * name a role such as `leader` instead of a host.
+ * Validates and describes the faults for real processes: the simulator's that they support, `expire` and `strand`. A
+ * fault may name a role such as `leader` instead of a host.
  */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
+import { formatDuration } from "../../sim/faults/fault-kind.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/faults/roles.ts";
 import { FAULT_KINDS, kindOf, targetsOf, traitsOf } from "../../sim/faults/table.ts";
 import type { PacketPoint, When } from "../../sim/faults/when.ts";
 import { hostsOfWhen, formatWhen, whenSchema } from "../../sim/faults/when.ts";
 import type { Schema } from "../../sim/base/schema.ts";
-import { atMost, exactly, natural, text } from "../../sim/base/schema.ts";
+import { atMost, exactly, lasting, natural, text } from "../../sim/base/schema.ts";
 
 /** The client's sessions cannot reconnect until they have timed out. */
 export interface Expire {
   readonly kind: "expire";
   readonly host: string;
 }
-export type ControlFault = Fault | Expire;
+/** The client's follower is cut off from the other servers, but not from clients. */
+export interface Strand {
+  readonly kind: "strand";
+  readonly host: string;
+  readonly lasts: Millis;
+}
+export type ControlFault = Fault | Expire | Strand;
 export interface Planned {
   readonly when: When;
   /** The time between the trigger and the fault. */
@@ -30,6 +37,8 @@ export interface Hosts {
   readonly clients: readonly string[];
   /** The clients that can be sent signals. */
   readonly processes: readonly string[];
+  /** The servers are Apache ZooKeeper's. */
+  readonly apache?: boolean | undefined;
 }
 
 /** The client that last entered a critical section. */
@@ -40,6 +49,8 @@ export const ANY = "any";
 export const COPY = "copy";
 /** As the `to` of a `slow` at a request: the followers that have a client, except the one that gets the request. */
 export const READERS = "readers";
+/** With fewer, the other servers have no quorum to expire a session. */
+export const STRAND_SERVERS_MIN = 3;
 export const FAULTS_MAX = 1000;
 /** One day. Node's timers fire at once beyond 24 days. */
 const MILLIS_MAX = 86_400_000;
@@ -48,6 +59,7 @@ const TIMES = ["at", "lasts", "down", "stale", "age", "by", "tail"];
 const SCHEMAS = new Map<unknown, Schema<unknown>>([
   ...FAULT_KINDS.filter(({ real }) => real !== undefined).map(({ kind, schema }) => [kind, schema] as const),
   ["expire", exactly({ kind: v.literal("expire"), host: text })],
+  ["strand", exactly({ kind: v.literal("strand"), host: text, lasts: lasting })],
 ]);
 const KINDS = [...SCHEMAS.keys()].join(", ");
 
@@ -75,7 +87,7 @@ export function plannedSchema(hosts: Hosts): Schema<Planned> {
       fault: faultSchema(known),
     });
   const { servers, clients, processes } = hosts;
-  const withCopy = { servers, clients: [...clients, COPY], processes: [...processes, COPY] };
+  const withCopy = { ...hosts, clients: [...clients, COPY], processes: [...processes, COPY] };
   const atRequest = checked(schemaFor({ ...withCopy, servers: [...servers, READERS] }), ({ when }) =>
     "says" in when && withCopy.clients.includes(when.from ?? "") && when.to === undefined
       ? undefined
@@ -86,6 +98,11 @@ export function plannedSchema(hosts: Hosts): Schema<Planned> {
     if (processes.length === 0) return schemaFor(hosts);
     return lagsReaders(Object(fault)) ? atRequest : schemaFor(when?.to === COPY ? withCopy : hosts);
   });
+}
+
+/** Whether the simulator's table of faults has its kind. */
+export function isSimulated(fault: ControlFault): fault is Fault {
+  return fault.kind !== "expire" && fault.kind !== "strand";
 }
 
 export function lagsReaders(fault: ControlFault): boolean {
@@ -100,6 +117,8 @@ export function describeFault(fault: ControlFault): string {
   if (fault.kind === "slow" && fault.to === READERS) return describeFault({ ...fault, to: "the readers' followers" });
   if ("host" in fault && ["followers", "servers"].includes(fault.host))
     return describeFault({ ...fault, host: `every ${fault.host.slice(0, -1)}` });
+  if (fault.kind === "strand")
+    return `the follower of ${fault.host} is cut off from the other servers ${formatDuration(fault.lasts)}`;
   return fault.kind === "expire"
     ? `${fault.host} is disconnected until its session expires`
     : kindOf(fault).format(fault);
@@ -119,18 +138,21 @@ function withRolesNamed(when: When): When {
 
 /** One record for each host that a role stands for; none if a role is vacant. */
 export function resolveRoles(fault: ControlFault, resolve: (name: string) => readonly string[]): ControlFault[] {
-  if (fault.kind === "expire") return resolve(fault.host).map((host) => ({ ...fault, host }));
+  if (!isSimulated(fault)) return resolve(fault.host).map((host) => ({ ...fault, host }));
   return resolveFaultRoles(fault, resolve);
 }
 
 export function hostsIn(fault: ControlFault): readonly string[] {
-  return fault.kind === "expire" ? [fault.host] : targetsOf(fault);
+  return isSimulated(fault) ? targetsOf(fault) : [fault.host];
 }
 
-function wrongFault(fault: ControlFault, { servers, clients, processes }: Hosts): string | undefined {
+function wrongFault(fault: ControlFault, { servers, clients, processes, apache }: Hosts): string | undefined {
   const named = hostsIn(fault);
   const anyServer = [...servers, ...SERVER_ROLES];
-  if (fault.kind === "expire") return unknown(named, [...clients, HOLDER]);
+  if (fault.kind === "strand" && servers.length < STRAND_SERVERS_MIN)
+    return `"strand" needs ${STRAND_SERVERS_MIN} servers or more`;
+  if (!isSimulated(fault)) return unknown(named, [...clients, HOLDER]);
+  if (fault.kind === "twin" && apache) return '--apache does not support the fault "twin"';
   if (fault.kind === "crash" && (fault.power ?? fault.again) !== undefined)
     return '"power" and "again" exist only in the simulator';
   if (fault.kind === "twin" && fault.id > servers.length) return `no server has the id ${fault.id}`;
@@ -145,9 +167,11 @@ function wrongFault(fault: ControlFault, { servers, clients, processes }: Hosts)
     : `cannot ${fault.kind} ${named[0]}: Vivarium did not start its process`;
 }
 
-function wrongTrigger(when: When, { servers, clients }: Hosts): string | undefined {
+function wrongTrigger(when: When, { servers, clients, apache }: Hosts): string | undefined {
   if ("logs" in when) return unknown([when.process], [...clients, ANY]);
   if ("client" in when) return unknown([when.client], clients);
+  if ("fact" in when && apache && when.fact !== "established")
+    return `Apache's servers report no protocol event but "established"; use at, write, says or logs`;
   if ("fact" in when) return unknown([when.host], servers);
   if ("host" in when) return "this trigger exists only in the simulator; use at, write, says, logs or fact";
   return unknown(hostsOfWhen(when), [...servers, ...clients]);

@@ -75,14 +75,14 @@ export class Logs implements Disks {
   }
 }
 
-function namesIn(directory: string): readonly string[] {
+export function namesIn(directory: string): readonly string[] {
   const names = unlessMissing(() => fs.readdirSync(directory));
   return names === "missing" ? [] : names;
 }
 function inodeOf(file: string): number | undefined {
   return fs.statSync(file, { throwIfNoEntry: false })?.ino;
 }
-function unlessMissing<T>(call: () => T): T | "missing" {
+export function unlessMissing<T>(call: () => T): T | "missing" {
   try {
     return call();
   } catch (error) {

@@ -59,6 +59,8 @@ interface Sides {
 type Tap = Parameters<Tappable["overhear"]>[0];
 
 export class FaultProxy implements Network, Tappable {
+  /** The server that a host's next connection reaches, whichever it has dialed. Undefined: the one that it has dialed. */
+  redirect: (from: string) => string | undefined = () => undefined;
   readonly #routes: Listening[] = [];
   readonly #connections: Map<Connection, Sides> = new Map();
   readonly #taps: Set<Tap> = new Set();
@@ -195,7 +197,7 @@ export class FaultProxy implements Network, Tappable {
   /** Resolves when the port is open, or no longer wanted. */
   async #listen(route: Listening): Promise<void> {
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, (near) => {
-      const sides = sidesOf(route);
+      const sides = sidesOf(this.#redirected(route));
       const connection = new Connection(near, this.#destination(sides), () => this.#connections.delete(connection));
       this.#connections.set(connection, sides);
     });
@@ -216,6 +218,13 @@ export class FaultProxy implements Network, Tappable {
       }
       await new Promise((resolve) => setTimeout(resolve, LISTEN_AGAIN_MS));
     }
+  }
+
+  #redirected(route: Route): Route {
+    const server = this.redirect(route.from);
+    return (
+      this.#routes.find(({ from, to, port }) => from === route.from && to === server && port === route.port) ?? route
+    );
   }
 
   #destination({ route, near, far }: Sides): ConstructorParameters<typeof Connection>[1] {

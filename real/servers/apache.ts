@@ -99,6 +99,9 @@ export class ApacheProcess implements Launched {
     this.#events = events;
   }
 
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
   signal(signal: NodeJS.Signals): void {
     this.#child?.kill(signal);
   }
@@ -141,14 +144,16 @@ export class ApacheProcess implements Launched {
 
   async #poll(): Promise<void> {
     const answer = await fourLetterWord(this.#server.clientPort, "srvr", ANSWER_MS);
-    if (answer === undefined) return;
+    // An answer can be read after the server's exit, when its role is void and its files may be gone.
+    const hasExited = (this.#child?.exitCode ?? this.#child?.signalCode) !== null;
+    if (answer === undefined || hasExited || this.#ending) return;
     const mode = modeOf(answer);
     const code = { leader: ROLE_CODES.leading, follower: ROLE_CODES.following, observer: ROLE_CODES.observing }[
       mode ?? ""
     ];
     const { epoch, since } = code === undefined ? NO_EPOCH : this.#epoch();
     const role = `${code} ${epoch}`;
-    if (role === this.#role || this.#ending) return;
+    if (role === this.#role) return;
     const emit = (at: Micros, name: FactName, a: number, b: number): void =>
       this.#events.message({ kind: "fact", at, name, a, b });
     const now = monotonicMicros();
