@@ -23,17 +23,24 @@ public final class LockExample {
 
   static boolean correct(CuratorFramework zk, CountDownLatch disconnected) throws Exception {
     for (String step : STEPS) {
-      // A blocking call would wait for the reconnect, past the end of the session.
-      CompletableFuture<Integer> code = new CompletableFuture<>();
-      zk.setData()
-          .inBackground((client, event) -> code.complete(event.getResultCode()))
-          .forPath("/report", step.getBytes());
-      do {
-        if (disconnected.await(STEP_MILLIS, MILLISECONDS)) return false;
-      } while (!code.isDone());
-      if (code.get() != 0) return false;
+      if (!confirmedStep(zk, disconnected, step)) return false;
     }
     return true;
+  }
+
+  /**
+   * On Apache's servers, a follower that has lost its leader keeps the connection open while the session expires. Only
+   * a committed write shows that the leader still hears of this session. The holder stops within two steps of its last
+   * such write. That needs a session timeout of five steps, or 2 s, and of two ticks of the servers. A process that
+   * can be paused needs a fencing token too.
+   */
+  static boolean confirmedStep(CuratorFramework zk, CountDownLatch disconnected, String step) throws Exception {
+    // A blocking call would wait for the reconnect, past the end of the session.
+    CompletableFuture<Boolean> committed = new CompletableFuture<>();
+    zk.setData()
+        .inBackground((client, event) -> committed.complete(event.getResultCode() == 0))
+        .forPath("/report", step.getBytes());
+    return !disconnected.await(STEP_MILLIS, MILLISECONDS) && committed.getNow(false);
   }
 
   /** Returns whether the work was completed. Closing the session releases the lock. */
@@ -44,7 +51,8 @@ public final class LockExample {
       zk.getConnectionStateListenable().addListener((client, state) -> {
         if (!state.isConnected()) disconnected.countDown();
       });
-      if (!new InterProcessMutex(zk, "/report").acquire(10, SECONDS) || disconnected.getCount() == 0) return false;
+      if (!new InterProcessMutex(zk, "/report").acquire(10, SECONDS)) return false;
+      if (!confirmedStep(zk, disconnected, "acquired")) return false;
       try (AutoCloseable section = Chaos.criticalSection("report")) {
         return naive ? naive(zk) : correct(zk, disconnected);
       }

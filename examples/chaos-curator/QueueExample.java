@@ -13,12 +13,15 @@ public final class QueueExample {
     zk.create().withMode(CreateMode.PERSISTENT_SEQUENTIAL).forPath(path);
   }
 
-  /** Protection puts a UUID in the name, and looks for it before a retry. */
+  /**
+   * A fixed name makes the retry harmless, and the nodes' czxid gives their order. withProtection() is not enough: it
+   * looks for the first attempt, which Apache's servers can still apply afterwards.
+   */
   static void correct(CuratorFramework zk, String path) throws Exception {
-    while (zk.create().withProtection().withMode(CreateMode.PERSISTENT_SEQUENTIAL).forPath(path) == null) {
-      // Curator 5.4 returns null if the retry loses its connection too. The node may or may not exist.
-      String job = path.substring(QUEUE.length() + 1);
-      if (zk.getChildren().forPath(QUEUE).stream().anyMatch(node -> node.contains(job))) return;
+    try {
+      zk.create().forPath(path);
+    } catch (KeeperException.NodeExistsException retried) {
+      // The first attempt was committed.
     }
   }
 

@@ -2,7 +2,10 @@
 
 npx vivarium chaos -- python3 -m pytest -q test_queue.py -k naive
 """
+from contextlib import suppress
+
 import pytest
+from kazoo.exceptions import NodeExistsError
 
 from chaos import NAME, session
 
@@ -13,15 +16,14 @@ def naive(zk, job):
 
 
 def correct(zk, job):
-    def create_unless_queued():
-        if job not in queued(zk):
-            zk.create(f"/jobs/{job}_", sequence=True)
-
-    zk.retry(create_unless_queued)
+    # A fixed name makes the retry harmless, and the nodes' czxid gives their order. Looking for the first attempt is not
+    # enough: Apache's servers can apply it after a sync has missed it.
+    with suppress(NodeExistsError):
+        zk.retry(zk.create, f"/jobs/{job}_")
 
 
 def queued(zk):
-    zk.sync("/jobs")  # after a reconnect, this server may not have the first attempt yet
+    zk.sync("/jobs")  # after a reconnect, this server may not have every job yet
     return sorted(node.split("_")[0] for node in zk.get_children("/jobs") if node.startswith(NAME + "-"))
 
 

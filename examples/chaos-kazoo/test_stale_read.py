@@ -15,6 +15,7 @@ def naive(zk, job):
 
 
 def correct(zk, job):
+    # On Apache's servers, a deposed leader still answers a sync. To cover that too, make a write in its place.
     zk.sync(job)
     return zk.exists(job)
 
