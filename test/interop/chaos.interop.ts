@@ -7,6 +7,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { COMMAND, ROOT } from "../support/project.ts";
 import { removeDirectory, run, temporaryDirectory } from "./support/processes.ts";
+import { apacheRelease } from "./support/servers.ts";
 import { fullOnly, fullTest, sample, sized } from "../support/size.ts";
 
 /** Also the repeats of a failure. Five seeds have each long fault once. */
@@ -152,7 +153,7 @@ fullTest.concurrent(
 );
 
 test.concurrent.each(sample(["QueueExample", "LockExample"]))(
-  "%s passes chaos that drops a protected create and its retry",
+  "%s passes chaos that drops a create and its retry",
   async (name) => {
     const fault = { kind: "cut", from: "client1", to: "servers", how: "reset" };
     const says = `create2 ${name === "LockExample" ? "/report" : "/jobs-client1"}/`;
@@ -164,3 +165,82 @@ test.concurrent.each(sample(["QueueExample", "LockExample"]))(
     expect(output).toContain("struck: 2 cut");
   },
 );
+
+function onApache(name: string, words: readonly string[], more = {}) {
+  const options = ["--out", path.join(directory, name), "--shrink-seconds", "0", "--repeat", "0"];
+  return run(process.execPath, [COMMAND, "chaos", ...options, ...words], {
+    env: { ...env, VIVARIUM_APACHE: apacheRelease(), ...more },
+    timeout,
+  });
+}
+
+// Not concurrent, because three JVMs fill two cores as they start.
+test.each(sample([1, 3]))(
+  "from seed %i, chaos --apache finds two holders of a kazoo lock that stops only on a disconnect",
+  { timeout },
+  async (seed) => {
+    const name = `stranded-${seed}`;
+    const lock = ["--", ...pytest("test_lock.py")];
+    const found = await onApache(name, [
+      "--apache",
+      "--seed",
+      `${seed}`,
+      "--clients",
+      "2",
+      ...lock,
+      "until_disconnected",
+    ]);
+    expect(found.code, found.output).toBe(1);
+    expect(found.output).toMatch(
+      /FAILED .*struck: 1 stranded-follower[^]*are both in "report"[^]*Replay: .* --apache /,
+    );
+    const [failure] = JSON.parse(readFileSync(path.join(directory, name, "report.json"), "utf8")).failures;
+    expect(readFileSync(path.join(failure.directory, "timeline.txt"), "utf8")).toMatch(LOCK.cause);
+
+    const schedule = ["--schedule", path.join(failure.directory, "schedule.json")];
+    for (const [version, code] of [["until_disconnected", 1], ...fullOnly(["correct", 0])] as const)
+      expect(await onApache(name, [...schedule, ...lock, version])).toEqual({
+        code,
+        output: expect.stringMatching(/3 Apache servers[^]*struck: 1 stranded-follower/),
+      });
+  },
+);
+
+fullTest.each([
+  { name: "kazoo queue", command: pytest("test_queue.py"), ...QUEUE },
+  { name: "kazoo lock", command: pytest("test_lock.py"), ...LOCK },
+  { name: "Curator queue", command: java("QueueExample"), ...QUEUE },
+  { name: "Curator lock", command: java("LockExample"), ...LOCK },
+])("the correct $name passes on Apache's servers", { timeout }, async ({ name, command, clients }) => {
+  const words = ["--apache", "--runs", `${RUNS}`, "--clients", clients, "--", ...command, "correct"];
+  expect(await onApache(`${name} on Apache`, words)).toEqual({
+    code: 0,
+    output: expect.stringMatching(/Faults struck: (?=.*stranded-follower)(?=.*expire)/),
+  });
+});
+
+fullTest("chaos --apache passes --set and SERVER_JVMFLAGS on, and its control API expires a session", async () => {
+  const script = `
+from chaos import NAME, control, session
+from kazoo.exceptions import ConnectionLoss
+from urllib.error import HTTPError
+import pytest
+with session() as zk:
+    assert "syncLimit=7" in zk.command(b"conf")
+    assert "user.name=example" in zk.command(b"envi")
+    with pytest.raises(HTTPError, match="400"):
+        control("/arm", when={"host": "server1", "fact": "proposed", "nth": 1}, fault={"kind": "heal"})
+    zk.create("/mine", ephemeral=True)
+    control("/expire", client=NAME)
+with session() as zk:
+    assert not zk.exists("/mine")
+    with pytest.raises(ConnectionLoss):
+        zk.create("/large", bytes(20000))`;
+  const set = ["--set", "syncLimit=7", "--set", "jute.maxbuffer=10000"];
+  const words = ["--apache", "--servers", "1", "--runs", "1", "--faults", "none", ...set];
+  const { code, output } = await onApache("settings", [...words, "--", "/usr/bin/python3", "-c", script], {
+    PYTHONPATH: path.join(ROOT, "examples/chaos-kazoo"),
+    SERVER_JVMFLAGS: "-Duser.name=example",
+  });
+  expect(code, output).toBe(0);
+});

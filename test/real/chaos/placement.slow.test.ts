@@ -238,3 +238,17 @@ test("a trigger has a copy's name only if every copy gets such a reply", () => {
   const texts = schedulesOfCopies(rows, ["lost-reply"]).flatMap(({ faults }) => faults.map(({ when }) => when.says));
   expect(new Set(texts)).toEqual(new Set(["create /in/client1:", "create /in/client2:", "create /by/"]));
 });
+
+test.each([1, 2, 5])(
+  "from seed %i, chaos strands the first holder's follower in four runs, with no other fault",
+  (seed) => {
+    const lock = () => [SESSION, reply("create /lock"), "enters report", reply("setData /report"), "enters report"];
+    const { schedules } = search(lock, { seed, runs: 4, faults: [...DEFAULT_CATEGORIES, "stranded-follower"] });
+    expect(schedules.map(({ faults }) => faults)).toContainEqual([
+      {
+        when: { process: "any", nth: 1, logs: "enters report" },
+        fault: { kind: "strand", host: "holder", lasts: 4000 },
+      },
+    ]);
+  },
+);

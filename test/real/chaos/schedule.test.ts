@@ -47,3 +47,18 @@ test.each([
 ])("the invalid fault schedule %s is refused with the reason", (text, complaint) => {
   expect(() => read(text)).toThrow(complaint);
 });
+
+test("a schedule file keeps apache and a stranded follower", () => {
+  const faults = [{ when: { at: 0 }, fault: { kind: "strand", host: "holder", lasts: 4000 } }] as const;
+  const schedule = { ...DEFAULTS, apache: true, faults };
+  expect(read(formatSchedule(schedule))).toEqual(schedule);
+  expect(() => read(formatSchedule(schedule), { servers: 2 })).toThrow('"strand" needs 3 servers');
+});
+
+test.each([
+  [one({ kind: "heal" }, { host: "server1", fact: "proposed", nth: 1 }), "report no protocol event"],
+  [one({ kind: "twin", host: "server1", id: 2, lasts: 100 }), 'does not support the fault "twin"'],
+])("the fault schedule %s is refused only on Apache's servers", (text, complaint) => {
+  expect(read(text).faults).toHaveLength(1);
+  expect(() => read(text, { apache: true })).toThrow(complaint);
+});

@@ -1,0 +1,23 @@
+/** The servers' settings under `vivarium chaos`. */
+import { expect, test } from "vitest";
+import { DEFAULTS } from "../../../real/chaos/schedule.ts";
+import { scenarioOf, serverSetupOf } from "../../../real/chaos/servers.ts";
+
+test.each([
+  { apache: false, sessionTimeout: 2000, tickTime: 200, syncLimit: undefined },
+  { apache: true, sessionTimeout: 2000, tickTime: 500, syncLimit: 10 },
+  { apache: true, sessionTimeout: 20_000, tickTime: 2000, syncLimit: 25 },
+])("chaos derives the tick and syncLimit from the session timeout: %j", ({ tickTime, syncLimit, ...settings }) => {
+  const { config, ensemble } = scenarioOf({ ...DEFAULTS, ...settings });
+  expect([config.tickTime, ensemble.syncLimit]).toEqual([tickTime, syncLimit]);
+});
+
+test.each([
+  ["maxWatchesPerConnection=5", "only Vivarium's servers have this key"],
+  ["zookeeper.4lw.commands.whitelist=ruok", "four-letter words"],
+  ["localSessionsEnabled=true", "the end of a local session"],
+  ["tickTime=100", "follows from --session-timeout"],
+])("chaos --apache refuses --set %s", (line, reason) => {
+  const workload = { command: [], with: [], keep: [], set: [line] };
+  expect(() => serverSetupOf(workload, { ...DEFAULTS, apache: true })).toThrow(reason);
+});
