@@ -45,7 +45,7 @@ function reportJob(runner: Runner, { process, role, isService, isFinishedJob }: 
   for (const timer of timers) raiseTimer(warnings, timer, name);
   if (timers.length > 0) return;
   const request = describeRequest(actor);
-  const watching = describeWatch(runner, name);
+  const watching = describeWatch(runner, name, actor);
   if (request !== undefined) warnings.raise("unfinished-work", { name, work: request }, `${role} work`);
   // `main` had left work under way, and the process has not become idle since. An async one may just leave its client open.
   else if (isService && (!isFinishedJob || watching !== undefined))
@@ -53,7 +53,8 @@ function reportJob(runner: Runner, { process, role, isService, isFinishedJob }: 
   else if (watching !== undefined) suspectWatch(warnings, role, name, watching);
 }
 
-function describeWatch(runner: Runner, name: string): string | undefined {
+function describeWatch(runner: Runner, name: string, { hasCleanup }: ProcessActor): string | undefined {
+  if (hasCleanup) return undefined;
   const [watch] = runner.backend instanceof SimulatedBackend ? runner.watches(name) : [];
   return watch && `a ${watch.kind} watch on ${watch.path}`;
 }
@@ -66,7 +67,7 @@ function suspectWatch(warnings: RunWarnings, role: string, name: string, watch: 
 function reportBody(runner: Runner, { process, isService }: Supervisor): void {
   const { warnings } = runner.coverage;
   const actor = process.actor!;
-  const watching = describeWatch(runner, TEST);
+  const watching = describeWatch(runner, TEST, actor);
   if (actor.calls.hasHadEvent) warnings.refute(`${TEST} watch`);
   else if (watching !== undefined) suspectWatch(warnings, TEST, "the body", watching);
   for (const timer of timersOf(actor)) {
@@ -100,7 +101,8 @@ function timersOf(actor: ProcessActor, delayMin: Millis = 0): Timer[] {
   );
 }
 
-function describeRequest({ calls, clients, queuedCalls }: ProcessActor): string | undefined {
+function describeRequest({ calls, clients, queuedCalls, hasCleanup }: ProcessActor): string | undefined {
+  if (hasCleanup) return undefined;
   const [request] = calls.unanswered;
   if (request !== undefined) return `an unanswered request, ${request}`;
   if ([...clients].some(({ over, session }) => !over && session.id === SESSION_NONE)) return "a connect under way";

@@ -100,6 +100,8 @@ export class ProcessActor implements Actor {
   hasNewWork = false;
   /** The calls of the kit's clients that their host has not run yet. */
   queuedCalls = 0;
+  /** A recipe has begun to watch for a late node, with requests and watches for which nothing waits. */
+  hasCleanup = false;
   /** The last error that went to its `uncaughtException` or `unhandledRejection` listener. */
   handledError: unknown;
   exitCode: number | undefined;
@@ -166,6 +168,9 @@ export class ProcessActor implements Actor {
   /** Called by a recipe that has lost what it held. */
   noteLoss(): void {
     this.deliveries.lost("lock");
+  }
+  noteCleanup(): void {
+    this.hasCleanup = true;
   }
   notePause(): void {
     if (this.alive && !this.isPaused) this.#frozenAt = this.now;
