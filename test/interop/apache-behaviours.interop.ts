@@ -51,8 +51,9 @@ async function whileDeposed({ leader, followers }, show) {
     separate(leader, follower);
     ensemble.proxy.cut(follower.name, leader.name, "half");
   }
-  const modes = async () => (await Promise.all(followers.map((one) => one.mode()))).sort().join();
-  await until("the followers elect a leader", async () => (await modes()) === "follower,leader", LONG);
+  const modes = () => Promise.all(followers.map((one) => one.mode()));
+  const hasElected = (found) => found.includes("leader") && found.includes("follower");
+  await until("the followers elect a leader", () => modes().then(hasElected), LONG);
   await show();
   await leader.kill();
   ensemble.proxy.heal();

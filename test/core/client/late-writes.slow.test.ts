@@ -6,7 +6,7 @@ const refuse = (world, host, lasts) => world.strike({ kind: "refuse", host, port
 const serverOf = (zk) => zk.server.split(":")[0];
 
 /** Ann creates a job through a follower that cannot forward it. Resolves with the distinct outcomes of the runs. */
-async function outcomesOf(fault, { target = "apache", prepare = () => {} } = {}) {
+async function outcomesOf(fault, { target = "apache", prepare = async () => {} } = {}) {
   const outcomes = new Set();
   await simulate({ runs: 8, faults: [], faultPeriod: 20_000, ...(target === "apache" && { target }) }, (world) => {
     world.process("ann", async ({ connect, sleep }) => {
