@@ -117,7 +117,7 @@ test("sessions: if two connections resume the same session, the later one gets i
   expect(second.closed).toBe(false);
 });
 
-test("sessions: a client that is resuming a session stops waiting if that session closes meanwhile", () => {
+test("sessions: a client that is resuming a session is refused once if that session closes meanwhile", () => {
   const leader = new ScriptedLeader();
   const [here, there] = [follower({}, leader), follower({ config: { serverId: 2 } }, leader)];
   const client = new RawClient(there.bench);
@@ -125,6 +125,8 @@ test("sessions: a client that is resuming a session stops waiting if that sessio
   client.closeSession();
   here.act((cx) => here.hear(cx, leader.proposals.at(-1)!));
   expect(peer.closed).toBe(true);
+  // The length, the protocol's version, and a timeout of 0.
+  expect([...peer.takeBytes().subarray(0, 12)]).toEqual([0, 0, 0, 37, 0, 0, 0, 0, 0, 0, 0, 0]);
   answer(here, false);
   expect(peer.takeBytes().length).toBe(0);
 });

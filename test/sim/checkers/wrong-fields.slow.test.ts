@@ -10,7 +10,7 @@ import { PeerRoleHost } from "../../../core/server/peer/role-host.ts";
 import { PeerElectionHost } from "../../../core/server/peer/election-host.ts";
 import { PeerLifecycle } from "../../../core/server/peer/lifecycle.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
-import { Broadcast } from "../../../core/zab/leader/broadcast.ts";
+import { Barriers } from "../../../core/zab/leader/barriers.ts";
 import { LearnerTable } from "../../../core/zab/leader/learner-table.ts";
 import { LearnerConfig } from "../../../core/zab/learner/config.ts";
 import { LeaderLink } from "../../../core/zab/learner/leader-link.ts";
@@ -66,10 +66,13 @@ test.each([
     "only after its leader has called it valid",
     around(Learner, "revalidate", (_, __, cx, _id, _timeout, answer) => answer(cx, true)),
   ],
-  ["the session has ended, or the password is wrong", returning(SessionTracker, "reopen", false)],
+  ["the session has ended or is local, or the password is wrong", returning(SessionTracker, "reopen", false)],
   ["acknowledges each proposal once", around(LeaderLink, "ack", (ack, _, zxid) => (ack(zxid), ack(zxid)))],
   ["a ping names the last proposal", around(LearnerTable, "ping", (ping, _, zxid) => ping(zxid + 1))],
-  ["answers a sync before a later write", returning(Broadcast, "syncLearner")],
+  [
+    "answers a sync before a later write",
+    around(Barriers, "add", (add, _, cx, waiting) => (waiting.kind === "sync" && waiting.link) || add(cx, waiting)),
+  ],
   ["has activated each configuration", returning(LearnerConfig, "onCommitted")],
   [
     "that can change has a version",
