@@ -1,4 +1,6 @@
 /** Removes the node of a `PersistentNode` whose create is applied after `close`. */
+import type { CreateListener } from "../core/client/creates.ts";
+import { ON_CREATE } from "../core/client/creates.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Data, ZooKeeper } from "../core/client/index.ts";
 import { bytesOf } from "../core/client/operations.ts";
@@ -25,14 +27,24 @@ export function releaseName(zk: ZooKeeper, path: string): void {
 export class LateNamedNode extends LateNodes {
   readonly #writes: FencedWrites;
   /** Of the data of each lost create. They tell its node from one that the application makes in the same session. */
-  readonly #hashes: number[] = [];
+  #hashes: number[] = [];
 
   static expect(zk: ZooKeeper, path: string, data: Data, writes: FencedWrites): void {
     const known = LateNodes.at(zk, path);
     const node = known instanceof LateNamedNode ? known : new LateNamedNode(zk, path, writes);
     node.#hashes.push(hashOf(data));
     if (node.#hashes.length > CREATES_MAX) node.#hashes.shift();
+    const onCreate: CreateListener = (created, its) => LateNamedNode.#onCreate(zk, created, its ?? null);
+    Object.defineProperty(zk, ON_CREATE, { value: onCreate, configurable: true });
     node.watch();
+  }
+
+  /** Nothing tells a late node from the application's own with the same data, so both stay. */
+  static #onCreate(zk: ZooKeeper, path: string, data: Data): void {
+    const node = LateNodes.at(zk, path);
+    if (!(node instanceof LateNamedNode) || usersOf(zk).has(path)) return;
+    const wanted = hashOf(data);
+    node.#hashes = node.#hashes.filter((hash) => hash !== wanted);
   }
 
   private constructor(zk: ZooKeeper, path: string, writes: FencedWrites) {

@@ -8,13 +8,17 @@
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { currentOwner, now, since } from "./instants.ts";
+import type { Instant } from "./instants.ts";
 import { perClient } from "./per-client.ts";
 import { retry } from "./retry.ts";
 import { Signal, watchFor } from "./waiting.ts";
 
 /** The most paths for which a client remembers lost writes, and the most creates under one path. */
 export const REMEMBERED_MAX = 4096;
-/** The least time between two sweeps, as a fraction of the session timeout. A busy lock would cause a herd effect. */
+/**
+ * The least time between two sweeps, as a fraction of the session timeout or of the time since the loss, whichever is
+ * longer. A busy lock would cause a herd effect, and most nodes never come.
+ */
 const SWEEP_INTERVAL = 1 / 10;
 
 /** Sets the newest entry. Returns the oldest, if it had to make room. */
@@ -35,6 +39,7 @@ export abstract class LateNodes {
   protected readonly path: string;
   /** Set while it watches. */
   #wakeup: Signal | undefined;
+  #expectedAt: Instant = now();
 
   constructor(zk: ZooKeeper, path: string) {
     this.zk = zk;
@@ -53,6 +58,7 @@ export abstract class LateNodes {
 
   /** Sweeps soon, and then after each change. */
   watch(): void {
+    this.#expectedAt = now();
     const dropped = remember(lateNodesOf(this.zk), this.path, this);
     if (dropped !== undefined) dropped.#wakeup?.notify();
     if (this.#wakeup === undefined) void this.#run();
@@ -88,8 +94,18 @@ export abstract class LateNodes {
     } finally {
       remove();
     }
-    const left = Math.ceil(SWEEP_INTERVAL * zk.sessionTimeout - since(began));
-    if (left > 0 && !zk.over) await pauseInBackground(left);
+    await this.#pauseAfter(began);
+  }
+
+  /** In steps, because another loss shortens the pause. */
+  async #pauseAfter(sweep: Instant): Promise<void> {
+    const { zk } = this;
+    while (!zk.over) {
+      const age = sweep.monotonic - this.#expectedAt.monotonic;
+      const left = SWEEP_INTERVAL * Math.max(zk.sessionTimeout, age) - since(sweep);
+      if (left <= 0) return;
+      await pauseInBackground(Math.ceil(Math.min(left, SWEEP_INTERVAL * zk.sessionTimeout)));
+    }
   }
 }
 

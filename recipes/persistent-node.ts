@@ -26,6 +26,7 @@ import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
  * memory together, and each create fails once while the parent is missing.
  */
 const CREATES_MAX = 128;
+const CONFLICTS_MAX = 3;
 const CREATES: WeakMap<ZooKeeper, Slots> = new WeakMap();
 
 /** Options of a {@link PersistentNode}. */
@@ -67,6 +68,8 @@ export class PersistentNode implements AsyncDisposable {
   #wake: (() => void) | undefined;
   /** Whether the watch has fired since the last read began. */
   #hasChanged = false;
+  /** How many writes in a row have found another version than the one just read. */
+  #conflicts = 0;
   #closed: Promise<void> | undefined;
 
   /** Starts to create the node, and any missing parents. Await `ready` to know that it exists. */
@@ -247,7 +250,7 @@ export class PersistentNode implements AsyncDisposable {
       const stat = await existsCurrent(zk, this.path);
       if (stat === null || !this.#owners.has(stat.ephemeralOwner)) return;
       try {
-        return await this.#writes.delete(zk, stat.version);
+        return await this.#versioned(stat, (version) => this.#writes.delete(zk, version));
       } catch (error) {
         if (!isZooKeeperError(error, "NONODE", "BADVERSION") && !(await isRetryable(error))) throw error;
       }
@@ -255,10 +258,10 @@ export class PersistentNode implements AsyncDisposable {
   }
 
   /** Resolves with false when the node is gone or has changed, the reply is lost, or the data is too long. */
-  async #write(zk: ZooKeeper, { version }: Stat, signal: AbortSignalLike): Promise<boolean> {
+  async #write(zk: ZooKeeper, stat: Stat, signal: AbortSignalLike): Promise<boolean> {
     const wanted = this.#wanted.latest;
     try {
-      await this.#writes.setData(zk, wanted.data, version);
+      await this.#versioned(stat, (version) => this.#writes.setData(zk, wanted.data, version));
     } catch (error) {
       if (isUnanswered(error)) this.#written = undefined;
       if (isZooKeeperError(error, "NONODE", "BADVERSION") || this.#dropIfTooLong(wanted, error)) return false;
@@ -267,6 +270,18 @@ export class PersistentNode implements AsyncDisposable {
     }
     await this.#wrote(zk, wanted, signal);
     return true;
+  }
+
+  /** A client that keeps writing to the node would starve a versioned write, so in the end the write names no version. */
+  async #versioned(stat: Stat, write: (version: number) => Promise<void>): Promise<void> {
+    const conflicts = this.#conflicts;
+    this.#conflicts = 0;
+    try {
+      await write(conflicts < CONFLICTS_MAX ? stat.version : -1);
+    } catch (error) {
+      if (isZooKeeperError(error, "BADVERSION")) this.#conflicts = conflicts + 1;
+      throw error;
+    }
   }
 
   /** All arguments but the data's length were checked at the call. */

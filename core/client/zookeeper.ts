@@ -11,6 +11,7 @@ import type { Credentials, SessionKey } from "./config.ts";
 import { decoded, decoderOf } from "./decoding.ts";
 import type { Decode } from "./decoding.ts";
 import { later, rethrowToCaller, runIn } from "./delivery.ts";
+import { noteCreate } from "./creates.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { badArguments, isZooKeeperError } from "./errors.ts";
 import type { ZooKeeperError } from "./errors.ts";
@@ -301,7 +302,11 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
 
   /** Applies all of `writes` atomically, or none: a failed operation rejects with a {@link TransactionError}. */
   multi(writes: readonly WriteOperation[], options?: CallOptions): Promise<WriteResult[]> {
-    return this.#calls.request("multi", undefined, options, CALL_OPTIONS.call, () => multi(writes));
+    return this.#calls.request("multi", undefined, options, CALL_OPTIONS.call, () => {
+      const operation = multi(writes);
+      for (const write of writes) if (write.type === "create") noteCreate(this, write.path, write.data);
+      return operation;
+    });
   }
 
   /** Several reads in one request; each succeeds or fails alone. */
@@ -491,7 +496,11 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     build: (path: string, data: Data | undefined, options: CreateCallOptions | undefined) => Operation<T>,
   ): Promise<T> {
     const request = (each: () => Operation<T>): Promise<T> =>
-      this.#calls.request(method, path, options, CALL_OPTIONS.create, each);
+      this.#calls.request(method, path, options, CALL_OPTIONS.create, () => {
+        const operation = each();
+        noteCreate(this, path, data);
+        return operation;
+      });
     if (!options?.recursive) return request(() => build(path, data, options));
     let operation: Operation<T> | undefined;
     return createWithParents(this, path, options, () =>

@@ -190,6 +190,44 @@ test("PersistentNode: removes a node that arrives after close, but no other node
     expect(world.watches()).toEqual([]);
   }));
 
+test.each([
+  ["create", (zk) => zk.create("/app/node", "same", { mode: "ephemeral" })],
+  ["transaction", (zk) => zk.transaction().create("/app/node", "same", { mode: "ephemeral" }).commit()],
+])("PersistentNode: spares the node of the application's own %s, even with the same data", (_, create) =>
+  withLateWrite(async ({ world, zk, sessions, stall, arrival }) => {
+    void stall("multi");
+    const node = new PersistentNode(sessions, "/app/node", "same");
+    await node.ready();
+    await node.close();
+    await create(zk);
+    await arrival();
+    expect(dataOf(world, "/app/node")).toBe("same");
+  }),
+);
+
+test("PersistentNode: writes and closes while another client keeps changing its node", () =>
+  withLateWrite(async ({ world, zk, other, sessions }) => {
+    const node = new PersistentNode(sessions, "/app/node", "");
+    await node.ready();
+    world.strike({ kind: "slow", from: "test", to: zk.server.split(":")[0], by: 30, lasts: 20_000 });
+    const writer = setInterval(() => void other.setData("/app/node", "").catch(() => {}), 20);
+    const signal = AbortSignal.timeout(SESSION);
+    await node.setData("new", { signal });
+    await node.close({ signal });
+    clearInterval(writer);
+    expect(dataOf(world, "/app/node")).toBeUndefined();
+  }));
+
+test("late nodes: a busy path is listed ever more rarely", () =>
+  withLateWrite(async ({ world, zk, other }) => {
+    let listings = 0;
+    const getChildren = zk.getChildren.bind(zk);
+    zk.getChildren = (...args) => (listings++, getChildren(...args));
+    Twins.expect(zk, "/app", "lost", { kept: undefined, unseen: 1 });
+    for (let i = 0; i < 100; i++) await Promise.all([other.create(`/app/${i}`), world.sleep(SESSION / 10)]);
+    expect(listings).toBeLessThan(40);
+  }));
+
 test("PersistentNode: corrects the data if an older create takes the place of its deleted node", () =>
   withLateWrite(async ({ world, zk, sessions }) => {
     await new PersistentNode(sessions, "/app/node", "new").ready();
