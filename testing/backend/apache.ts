@@ -34,7 +34,7 @@ const SAMPLE = { ticks: 5, time: 10_000 as Millis, sessions: 2.5 };
 
 /** In ticks. Longer sessions than 4 s meet the sample's 10 s, and shorter ones its ratio. */
 export function syncLimitLikeApache(config: Partial<ServerConfig>): number {
-  const { tickTime, maxSessionTimeout } = { ...FAST_ENSEMBLE, ...config };
+  const { tickTime = FAST_ENSEMBLE.tickTime, maxSessionTimeout = FAST_ENSEMBLE.maxSessionTimeout } = config;
   const time = Math.min(SAMPLE.sessions * maxSessionTimeout, SAMPLE.time);
   return Math.max(SAMPLE.ticks, Math.ceil(time / tickTime));
 }

@@ -80,7 +80,7 @@ const APACHE_FAULTS: Readonly<Record<string, PointFault>> = {
     kinds: ["block", "cut", "refuse"],
     weights: { request: 3 },
     applies: (site) => site.isWrite && isAtApacheFollower(site),
-    records(site) {
+    records(site, backoff = 0) {
       // The client returns to the follower, waits there for a third of its session, and then resumes it elsewhere.
       const attempt = Math.ceil(site.session! / 3);
       const refuse = (host: string): Fault => ({
@@ -91,7 +91,7 @@ const APACHE_FAULTS: Readonly<Record<string, PointFault>> = {
         lasts: attempt,
       });
       return [
-        { kind: "block", from: site.peer!, to: site.leader!, lasts: attempt + RECONNECT_DELAYS },
+        { kind: "block", from: site.peer!, to: site.leader!, lasts: attempt + RECONNECT_DELAYS + backoff },
         ...othersOf(site).map(refuse),
         { kind: "cut", from: site.process, to: site.peer!, how: "half" },
       ];

@@ -244,5 +244,6 @@ export function withServerSettings(plan: RunPlan): RunPlan {
     ...plan.config,
   };
   if (plan.target !== "apache") return { ...plan, config };
-  return { ...plan, config, ensemble: { syncLimit: syncLimitLikeApache(config), ...plan.ensemble } };
+  const syncLimit = plan.ensemble?.syncLimit ?? syncLimitLikeApache(config);
+  return { ...plan, config, ensemble: { ...plan.ensemble, syncLimit } };
 }

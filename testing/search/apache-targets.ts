@@ -2,13 +2,17 @@
  * Chooses the points for the faults of `target: "apache"`. They need a process at a follower, and the leader's own client
  * wins most races for a lock. So a run repeats the seed of an earlier run that has passed a suitable point.
  */
+import type { Millis } from "../../core/actor.ts";
 import { APACHE_FAULT_NAMES } from "../faults/point-faults.ts";
 import type { ProcessPoint } from "../faults/run-search.ts";
 
-export interface Target extends Pick<ProcessPoint, "kind" | "when" | "at"> {
+interface Target extends Pick<ProcessPoint, "kind" | "when" | "at"> {
   readonly seed: number;
   readonly fault: string;
 }
+
+/** A late write does harm after the program's backoff, and before its session closes. Other runs try it without any. */
+const BACKOFFS: readonly Millis[] = [700, 1400, 0, 2100];
 
 /** A fault at a kind of point. */
 interface Pair {
@@ -35,13 +39,13 @@ export class ApacheTargets {
   }
 
   /** The faults take turns, each at its least tried kind of point. Undefined if the fault has no point. */
-  take(): Target | undefined {
+  take(): (Target & { readonly backoff: Millis | undefined }) | undefined {
     const fault = APACHE_FAULT_NAMES[this.#taken++ % APACHE_FAULT_NAMES.length];
     const rankOf = ({ triedSeeds, weight }: Pair): number => (triedSeeds.size + 0.5) / weight;
     const ready = [...this.#pairs.values()].filter(({ next }) => next?.fault === fault);
     const [pair] = ready.sort((a, b) => rankOf(a) - rankOf(b));
     if (pair?.next === undefined) return undefined;
-    const target = pair.next;
+    const target = { ...pair.next, backoff: BACKOFFS[pair.triedSeeds.size % BACKOFFS.length] };
     pair.triedSeeds.add(target.seed);
     pair.next = undefined;
     return target;

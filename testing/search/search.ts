@@ -212,15 +212,15 @@ export class Search {
     if (nth % APACHE_EVERY !== 2 || this.#options.count < PLANNED_FROM) return undefined;
     const target = this.#apacheTargets.take();
     if (target === undefined) return undefined;
-    const observe = this.#planner.observe();
-    const aim = (point: ProcessPoint, state: RunState): string | undefined => {
+    const { seed, when, fault, backoff } = target;
+    const observe = this.#chooser(this.#planner.observe(), this.#delays.observe());
+    const choose: RunSearch["choose"] = (point, state) => {
       observe(point, state);
-      if (state !== "fresh" || !isSamePoint(target.when, point.when) || !point.faults.includes(target.fault))
-        return undefined;
-      this.#planner.countTried(point.kind, target.fault);
-      return target.fault;
+      if (state !== "fresh" || !isSamePoint(when, point.when) || !point.faults.includes(fault)) return [];
+      this.#planner.countTried(point.kind, fault);
+      return point.scheduleOf(fault, backoff);
     };
-    return { seed: target.seed, search: { draws: "nothing", choose: this.#chooser(aim, this.#delays.observe()) } };
+    return { seed, search: { draws: "nothing", choose } };
   }
 
   #planOutages(): NextRun[] {

@@ -176,6 +176,8 @@ export function validateOptions(options: SimulateOptions, body: unknown, faultPe
   const ofApache = APACHE_FAULT_NAMES.find((name) => parsed.faults?.includes(name));
   if (ofApache !== undefined && parsed.target === undefined)
     throw refuse(`the fault ${ofApache} needs target: "apache"`);
+  if (ofApache !== undefined && (parsed.servers ?? 3) < 3)
+    throw refuse(`the fault ${ofApache} needs at least 3 servers`);
   const healAt = parsed.faultPeriod ?? parsed.troubleFor ?? scaled(faultPeriod, parsed);
   for (const [i, fault] of (parsed.faults ?? []).entries()) {
     if (typeof fault === "string" || !("at" in fault.when) || fault.when.at < healAt) continue;

@@ -22,7 +22,7 @@ export function stopsOnDisconnect(world) {
 }
 
 /** After a lost reply, a producer syncs, looks for its job, and creates it again if it is missing. */
-export function syncsAndChecks(world) {
+export function syncsAndChecks(world, _values, backoff = 0) {
   const main = async ({ connect, sleep, run }) => {
     const zk = await connect();
     for (let job = 0; job < 3; job++) {
@@ -32,9 +32,11 @@ export function syncsAndChecks(world) {
       ) {
         await zk.sync("/");
         if ((await zk.getChildren("/")).some((child) => child.startsWith(name))) break;
+        await sleep(backoff);
       }
       await sleep(200);
     }
+    await sleep(1000);
     await zk.close();
   };
   world.process("ann", main, { restartAfter: 100 });

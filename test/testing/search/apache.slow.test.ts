@@ -26,6 +26,12 @@ test("a saved run records the target, and replays with it", async () => {
   await expect(again).rejects.toMatchObject({ violation: { at: violation.at } });
 });
 
+test.each([500, 1500])("the search finds a late write behind a backoff of %i ms", async (backoff) => {
+  await expect(simulate(APACHE, (world) => syncsAndChecks(world, undefined, backoff))).rejects.toThrow(
+    "each job is created once",
+  );
+});
+
 test("forAll takes the option", async () => {
   await expect(forAll(APACHE, fc.nat(), syncsAndChecks)).rejects.toThrow("each job is created once");
 });
@@ -33,4 +39,7 @@ test("forAll takes the option", async () => {
 test("another target is refused, and so is a fault of Apache without the option", async () => {
   await expect(simulate({ target: "Apache" }, syncsAndChecks)).rejects.toThrow(/target.*apache/);
   await expect(simulate({ faults: ["late-write"] }, syncsAndChecks)).rejects.toThrow('needs target: "apache"');
+  await expect(simulate({ ...APACHE, servers: 2, faults: ["late-write"] }, syncsAndChecks)).rejects.toThrow(
+    "3 servers",
+  );
 });
