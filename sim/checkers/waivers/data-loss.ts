@@ -21,6 +21,11 @@ export class DataLoss implements Observer {
     this.#behind.set(host, false);
   }
 
+  /** Whether the server has lost data, and has not followed a leader since. */
+  isBehind(host: string): boolean {
+    return this.#behind.has(host);
+  }
+
   onEstablished(host: string, epoch: number): void {
     if (epoch > this.#newestEstablished) [this.#newestEstablished, this.#newestLeader] = [epoch, host];
   }

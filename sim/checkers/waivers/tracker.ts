@@ -110,8 +110,11 @@ export class WaiverTracker implements Waivers, Observer {
     const showsLoss = showsLostHistory(invariant, subjects);
     // The snapshot of the best copy may hold some effects of the lost txns, which the model lacks.
     const mayBeFuzzy = (invariant === "D6" || invariant === "F6") && hasFuzzyCopy();
-    const hasLost = (host: string): boolean => this.#loss.counted.has(host);
-    this.#isHistoryLost ||= !this.#isStrict && (showsLoss ? voters.some(hasLost) : mayBeFuzzy && voters.every(hasLost));
+    const isCounted = (host: string): boolean => this.#loss.counted.has(host);
+    // No quorum counts a voter that is down or awaits its repair, but its data is gone too.
+    const hasLost = (host: string): boolean => isCounted(host) || this.#loss.isBehind(host);
+    const isOnlyFuzzyLeft = mayBeFuzzy && voters.every(hasLost);
+    this.#isHistoryLost ||= !this.#isStrict && voters.some(isCounted) && (showsLoss || isOnlyFuzzyLeft);
     if (losingCommits.size > 0 && (showsLoss || mayBeFuzzy))
       this.#acceptedLoss = [{ what: "durability", because: ACCEPTED_LOSS, hosts: [...losingCommits] }];
     const givesUp =

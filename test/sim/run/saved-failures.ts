@@ -273,6 +273,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "only-a-fuzzy-snapshot-is-left-on-any-voter": {
     bug: patch("D6", "sim/checkers/waivers/tracker.js", "voters.every(hasLost)", "false"),
   },
+  "voter-is-down-while-only-a-fuzzy-snapshot-is-left": {
+    bug: patch("D6", "sim/checkers/waivers/tracker.js", "this.#loss.isBehind(host)", "false"),
+  },
   "rewritten-files-end-a-series-of-failed-roles": {
     bug: patch("L10", "sim/checkers/reasons.js", 'mark === "filesRewritten"', "false"),
   },
