@@ -7,7 +7,8 @@
  *
  * A hole is zeros where a sector or a write begins. Where a torn tail and damage leave the same bytes, two cases count
  * as damage although nothing acknowledged is lost. In one, the unwritten sectors change the checksum as a small
- * corruption would, which is likely only if they held almost nothing but zeros. In the other, the beginning of an entry
+ * corruption would, which is likely only if they held almost nothing but zeros, or if one sector at the end of the last entry
+ * had bytes whose sum is just below the modulus of Adler-32. In the other, the beginning of an entry
  * is unwritten, and its value is a log with higher zxids that spans more than UNSYNCED_TIME_MAX.
  *
  * With `forceSync=no` a power loss can take any part of any recent log. The server cuts every log that it replays at

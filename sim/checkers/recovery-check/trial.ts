@@ -3,9 +3,9 @@ import type { Actor } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import { pick } from "../../base/random.ts";
 import type { Disk } from "../../world/disk/disk.ts";
-import { SECTOR_BYTES } from "../../world/disk/file-image.ts";
 import type { SimHost } from "../../world/host/host.ts";
 import { World } from "../../world/world.ts";
+import { hasAmbiguousHole } from "./holes.ts";
 import type { Crash } from "./sampling.ts";
 
 const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/;
@@ -13,7 +13,6 @@ const HISTORY_MARK = /\/(newestLog|reached)\./;
 /** A recovery of a small history takes a few dozen events. */
 const EVENTS_BEFORE_SECOND_CRASH = 60;
 const EVENTS_MAX = 1_000_000;
-const SMALL_HOLE_BYTES = 8;
 
 export interface Original<Server> {
   readonly disk: Disk;
@@ -35,7 +34,7 @@ export interface Trial<Server> {
   /** It has neither recovered nor exited. */
   readonly isStuck: boolean;
   readonly lostFile: string | undefined;
-  /** The power loss left a hole in a log that is as small as a corruption could be (core/storage/torn-tail.ts). */
+  /** The power loss left a hole in a log that a small corruption explains too (core/storage/torn-tail.ts). */
   readonly looksDamaged: boolean;
 }
 
@@ -62,7 +61,8 @@ export function tryRecovery<Server extends Actor>(original: Original<Server>, cr
 
   original.disk.forkInto(host.disk);
   host.disk.crash(crash.power, prng);
-  const looksDamaged = (crash.power === "sectors" || crash.power === "mixed") && hasSmallHole(original.disk, host.disk);
+  const looksDamaged =
+    (crash.power === "sectors" || crash.power === "mixed") && hasAmbiguousHole(original.disk, host.disk);
   const files = crash.losesFile === true ? host.disk.names().filter((name) => HISTORY_FILE.test(name)) : [];
   // Without its only file and without a mark, a standalone server has an empty directory, and rightly starts anew.
   const mayEmpty = original.isStandalone && !host.disk.names().some((name) => HISTORY_MARK.test(name));
@@ -87,16 +87,4 @@ export function tryRecovery<Server extends Actor>(original: Original<Server>, cr
     lostFile,
     looksDamaged,
   };
-}
-
-/** Whether the first sector that a log has lost held only a few bytes other than zeros. */
-function hasSmallHole(whole: Disk, crashed: Disk): boolean {
-  return crashed.names().some((name) => {
-    const file = name.includes("/log.") ? whole.file(name) : undefined;
-    if (file === undefined) return false;
-    const [written, kept] = [file.read(0, file.filled), crashed.file(name)!.read(0, file.filled)];
-    const first = written.findIndex((byte, i) => byte !== kept[i]);
-    const sector = written.subarray(first, first - (first % SECTOR_BYTES) + SECTOR_BYTES);
-    return first >= 0 && sector.filter((byte, i) => byte !== 0 && byte !== kept[first + i]).length <= SMALL_HOLE_BYTES;
-  });
 }

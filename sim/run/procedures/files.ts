@@ -11,6 +11,7 @@ import type { Recovered } from "../../../core/storage/recovery.ts";
 import { recover } from "../../../core/storage/recovery.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
+import { readFrame } from "../../checkers/disk/snapshot-frame.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import { Simulator } from "../../faults/simulator.ts";
 import type { BackupPart } from "../../scenario/procedure.ts";
@@ -60,10 +61,16 @@ export function replaceData(disk: Disk, files: Files): void {
 }
 
 export function withCorruptSnapshots(files: Files): Files {
-  return files.map(([name, bytes]) => {
-    const middle = bytes.length >> 1;
-    return [name, SNAPSHOT.test(name) ? bytes.with(middle, bytes[middle]! ^ 1) : bytes];
-  });
+  return files.map(([name, bytes]) => [name, SNAPSHOT.test(name) ? corrupted(name, bytes) : bytes]);
+}
+
+/** Flips a bit from the middle on. A compressed file has bits that do not change its contents. */
+function corrupted(name: string, bytes: Uint8Array): Uint8Array {
+  for (let at = bytes.length >> 1; at < bytes.length; at++) {
+    const changed = bytes.with(at, bytes[at]! ^ 1);
+    if (readFrame(name, changed) === undefined) return changed;
+  }
+  return bytes;
 }
 
 /** Reads files on a scratch machine, so that neither they nor the run change. */

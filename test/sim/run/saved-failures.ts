@@ -216,6 +216,10 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
 
 /** Runs of a correct ensemble for which a checker reported a violation. The bug is the checker's. */
 export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
+  "flipped-bit-leaves-a-snapshot-intact": {
+    bug: patch("H5", "sim/run/procedures/files.js", "readFrame(name, changed) === undefined", "true"),
+  },
+  "lost-sector-wraps-the-checksum": { bug: patch("R2", "sim/checkers/recovery-check/holes.js", "gain >= 0", "false") },
   "corrupt-log-is-set-aside-under-its-name": {
     bug: patch(
       "D9",
