@@ -30,6 +30,9 @@ import { workOf } from "./turns.ts";
 /** While a connection has one of these holds, its replies are delayed if possible. */
 const NO_REPLIES = Hold.drain | Hold.turn;
 
+/** A sync may wait long for a quorum. Once its client has left, only the slow log reads its path, and a longer one is freed. */
+const ABANDONED_SYNC_BYTES = 1024;
+
 export class RequestQueues {
   readonly #stats: ServerStats;
   readonly #server: PortServer;
@@ -74,8 +77,7 @@ export class RequestQueues {
     for (let i = 0; i < link.parked.length; i++) {
       const request = link.parked.at(i)!;
       if (!request.done && isAnsweredHere(request)) this.#flow.finish(request);
-      // A sync may wait long for a quorum, and only its reply needs the body.
-      if (request.type === OpCode.sync) request.body = undefined;
+      if (request.type === OpCode.sync && (request.body?.length ?? 0) > ABANDONED_SYNC_BYTES) request.body = undefined;
     }
     link.parked.clear();
   }

@@ -94,6 +94,16 @@ test("slow log: covers failed writes, multis, syncs, new sessions and clients th
   ]);
 });
 
+test("slow log: a sync whose client has left does not keep a long path", () => {
+  const { client, lines, withSlowDisk } = standalone();
+  withSlowDisk(100, () => {
+    client.sendCreate("/a");
+    client.send(OpCode.sync, (w) => w.string(`/${"x".repeat(5000)}`));
+    client.peer.cut();
+  });
+  expect([lines[1].operation, lines[1].path]).toEqual(["sync", undefined]);
+});
+
 test("slow log: a path is escaped and shortened", () => {
   const { client, lines, withSlowDisk } = standalone();
   withSlowDisk(100, () => client.send(OpCode.setData, setDataBody(`/\n\u009b${"x".repeat(5000)}`, "")));
