@@ -26,7 +26,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "damaged-copy-meets-empty-ensemble": patch(
     "H5",
     "core/server/data-loss/own-data.js",
-    "isDamaged = «lastZxid < 0»",
+    "isDamaged = «!history.isLoaded»",
     "false",
   ),
   "empty-voters-beside-an-observer": patch("H4", "core/server/data-loss/table.js", "s.isDataOnObservers", "false"),

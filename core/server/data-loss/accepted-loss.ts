@@ -21,7 +21,7 @@ import type { OwnState } from "./own-state.ts";
 import { isWriting } from "./own-state.ts";
 import type { Rejoin } from "./rejoin.ts";
 import type { Situation } from "./situation.ts";
-import { decide } from "./table.ts";
+import { decideOnCheck } from "./table.ts";
 import type { Waiting } from "./wait-messages.ts";
 import { describeWait } from "./wait-messages.ts";
 import type { WaitName } from "./waits.ts";
@@ -67,14 +67,14 @@ export class AcceptedLoss {
     if (!isElecting && !isServing) return this.#refusal;
     if (isServing && this.checkAt === Infinity) return undefined;
     const s = rejoin.situation();
-    return this.#describe(s, decide(s).wait);
+    return this.#describe(s, decideOnCheck(s).wait);
   }
 
   /** The voters whose absence {@link waiting} explains. */
   get awaited(): readonly Member[] {
     if (!this.#life.isElecting) return [];
     const s = this.#life.rejoin.situation();
-    return awaitedVoters(s, decide(s).wait);
+    return awaitedVoters(s, decideOnCheck(s).wait);
   }
 
   /** Called at startup, and when a role ends in which this server served clients. */
@@ -83,7 +83,8 @@ export class AcceptedLoss {
   }
 
   onServing(cx: Context): void {
-    this.checkAt = this.#taken !== undefined || this.#life.rejoin.situation().apart.length > 0 ? cx.now : Infinity;
+    this.checkAt =
+      this.#taken !== undefined || this.#life.rejoin.situation().contestedCopies.length > 0 ? cx.now : Infinity;
     this.#host.repair.state.update({ command: undefined });
     this.#refusal = undefined;
     this.#logged = { reason: "", at: -Infinity };
@@ -91,7 +92,7 @@ export class AcceptedLoss {
 
   /** A member may have reported another ensemble's data. */
   onHeard(cx: Context): void {
-    if (this.checkAt === Infinity && this.#life.rejoin.situation().apart.length > 0) this.checkAt = cx.now;
+    if (this.checkAt === Infinity && this.#life.rejoin.situation().contestedCopies.length > 0) this.checkAt = cx.now;
   }
 
   onDeadline(cx: Context): void {
@@ -102,11 +103,11 @@ export class AcceptedLoss {
     if (cx.now >= (this.#host.repair.state.value.command?.until ?? Infinity)) this.#setCommand(cx, undefined);
     if (cx.now >= (this.#taken?.until ?? Infinity)) this.#taken = undefined;
     const s = rejoin.situation(cx.now);
-    const { action, wait } = decide(s);
+    const { action, wait } = decideOnCheck(s);
     if (action?.does === "giveUp") return rejoin.act(cx, action);
     if (s.member.activity === "between" || isWriting(s.member.state)) return;
     const waiting = this.#describe(s, wait);
-    if (waiting !== undefined && commandedCopy(s, s.voters) === undefined) this.#log(cx, waiting);
+    if (waiting !== undefined && commandedCopy(s, s.voterCopies) === undefined) this.#log(cx, waiting);
     if (takesRequests(s, wait) || this.#taken !== undefined) this.#poll(cx);
     if (s.isServing) {
       if (waiting === undefined && this.#taken === undefined) this.checkAt = Infinity;
@@ -129,7 +130,7 @@ export class AcceptedLoss {
     let expected: Expectation | undefined;
     const answer = (named: CopyName | undefined): CopyName | string => {
       const s = this.#life.rejoin.situation();
-      const { wait } = decide(s);
+      const { wait } = decideOnCheck(s);
       const copy = answerRequest(s, wait, named);
       // A member that serves keeps no messages of its own ensemble, so a connection counts instead.
       this.#unheard = absentMembers(s.view, s).filter((id) => !s.isServing || !this.#life.election.links.isUp(id));
@@ -171,6 +172,6 @@ export class AcceptedLoss {
 function awaitedVoters(s: Situation, wait: WaitName | undefined): Member[] {
   if (wait === undefined || s.isServing || (WAITS[wait].kind === "repair" && wait !== "lostEpochs")) return [];
   const { current, lastSeen } = s.view;
-  const ids = absentVoters(s).filter((id) => !s.apart.some((copy) => copy.id === id));
+  const ids = absentVoters(s).filter((id) => !s.contestedCopies.some((copy) => copy.id === id));
   return ids.flatMap((id) => current.members.get(id) ?? lastSeen.members.get(id) ?? []);
 }

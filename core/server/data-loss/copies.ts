@@ -1,7 +1,6 @@
 /** The members' copies of the data, and how they compare. */
 import type { Zxid } from "../../base/zxid.ts";
-import { epochOf } from "../../base/zxid.ts";
-import type { EnsembleReport, Standing } from "../../protocol/election-messages.ts";
+import type { EnsembleReport } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import { areDifferentEnsembles } from "../../storage/identity.ts";
 import type { CopyName } from "../loss-request.ts";
@@ -12,36 +11,38 @@ export interface Copy {
   readonly id: number;
   /** The member has every txn that it acknowledged. Otherwise `zxid` is the last one that it can still read. */
   readonly isIntact: boolean;
-  /** Its history has diverged from the ensemble's. */
-  readonly isOther?: boolean;
+  /** Its history has diverged from the ensemble's, and its member will set it aside. */
+  readonly isGivenUp: boolean;
   /** Its member has never adopted an epoch, so any txn in it was copied in. */
-  readonly isSeeded?: boolean;
-  readonly ensemble?: EnsembleReport | undefined;
+  readonly isSeeded: boolean;
+  /** Apache and releases before 0.3.0 do not say which ensemble their data is of, and never give it up. */
+  readonly ensemble: EnsembleReport | undefined;
   readonly epoch: number;
   readonly zxid: Zxid;
+}
+
+/** Which history a copy belongs to. */
+export type Provenance = Pick<Copy, "ensemble" | "isGivenUp">;
+
+export interface IdentifiedCopy extends Copy {
+  readonly ensemble: EnsembleReport;
 }
 
 /** The data on this member, and on each that it can reach. */
 export interface Copies {
   /** Of this member's ensemble, with its own copy in one of the two. */
-  readonly voters: readonly Copy[];
-  readonly observers: readonly Copy[];
-  /** Of another ensemble. */
-  readonly apart: readonly Copy[];
+  readonly voterCopies: readonly Copy[];
+  readonly observerCopies: readonly Copy[];
+  /** The foreign copies ({@link areForeign}) whose members wait until an operator chooses a side. */
+  readonly contestedCopies: readonly IdentifiedCopy[];
 }
 
-export function copyOf(id: number, currentEpoch: number, standing: Standing): Copy {
-  const { lastZxid, lacksHistory, isOther, ensemble } = standing;
-  const epoch = Math.max(epochOf(lastZxid), lacksHistory ? 0 : currentEpoch);
-  return {
-    id,
-    isIntact: !lacksHistory,
-    isOther,
-    isSeeded: currentEpoch === 0 && lastZxid > 0,
-    ensemble,
-    epoch,
-    zxid: lastZxid,
-  };
+export function isIdentified(copy: Copy): copy is IdentifiedCopy {
+  return copy.ensemble !== undefined;
+}
+
+export function idsOf(members: readonly { readonly id: number }[]): number[] {
+  return members.map(({ id }) => id);
 }
 
 export function nameOfCopy({ ensemble, zxid }: Copy): CopyName {
@@ -49,7 +50,7 @@ export function nameOfCopy({ ensemble, zxid }: Copy): CopyName {
 }
 
 /** The copy with the highest epoch and zxid. An intact copy wins a tie against a damaged one. */
-export function bestOf(copies: readonly Copy[]): Copy | undefined {
+export function bestOf<C extends Copy>(copies: readonly C[]): C | undefined {
   return copies
     .toSorted((a, b) => a.epoch - b.epoch || a.zxid - b.zxid || Number(a.isIntact) - Number(b.isIntact) || a.id - b.id)
     .at(-1);
@@ -63,16 +64,16 @@ export function canLead(view: QuorumView, { id }: Copy): boolean {
  * The best copy that can lead. With `name`, only one that has that data counts; any has the empty copy. A history that
  * was given up counts only if no other copy has data.
  */
-export function bestCopy(view: QuorumView, copies: readonly Copy[], name?: CopyName): Copy | undefined {
+export function bestCopy<C extends Copy>(view: QuorumView, copies: readonly C[], name?: CopyName): C | undefined {
   const fits = ({ ensemble, zxid }: CopyName): boolean =>
     name === undefined || isEmptyCopy(name) || (ensemble === name.ensemble && zxid >= name.zxid);
   const candidates = copies.filter((copy) => canLead(view, copy) && fits(nameOfCopy(copy)));
-  return bestOf(candidates.filter(({ isOther, zxid }) => isOther !== true && zxid > 0)) ?? bestOf(candidates);
+  return bestOf(candidates.filter(({ isGivenUp, zxid }) => !isGivenUp && zxid > 0)) ?? bestOf(candidates);
 }
 
 /** Whether the two are of different ensembles, one has data, and neither has given its history up. */
-export function areApart(a: Pick<Copy, "ensemble" | "isOther">, b: Pick<Copy, "ensemble" | "isOther"> = {}): boolean {
-  if (a.ensemble === undefined || b.ensemble === undefined || a.isOther === true || b.isOther === true) return false;
+export function areForeign(a: Provenance, b: Provenance): boolean {
+  if (a.ensemble === undefined || b.ensemble === undefined || a.isGivenUp || b.isGivenUp) return false;
   return (a.ensemble.hasData || b.ensemble.hasData) && areDifferentEnsembles(a.ensemble, b.ensemble);
 }
 
@@ -82,7 +83,7 @@ export function holdsData({ zxid, ensemble }: Copy): boolean {
 }
 
 /** Observers talk to voters only, so an observer does not miss the others. */
-export function absentMembers(view: QuorumView, { voters, observers, apart }: Copies): number[] {
-  const heard = [...voters, ...observers, ...apart].map(({ id }) => id);
+export function absentMembers(view: QuorumView, { voterCopies, observerCopies, contestedCopies }: Copies): number[] {
+  const heard = idsOf([...voterCopies, ...observerCopies, ...contestedCopies]);
   return (view.isVoter(view.myId) ? view.members() : view.voters()).filter((id) => !heard.includes(id));
 }

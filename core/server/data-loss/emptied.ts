@@ -39,7 +39,7 @@ export function* giveUpIfEmptied(
   const action = decideOnEmptying(life.rejoin.situation());
   if (action === undefined || !(yield* becomesEmpty(io))) return false;
   // A damaged member has no tree.
-  const error = life.recovered.tree.lastProcessedZxid < 0 ? undefined : yield* attempt(save(io, parts, life.recovered));
+  const error = life.rejoin.member.data.isLoaded ? yield* attempt(save(io, parts, life.recovered)) : undefined;
   if (error instanceof StorageError) {
     // The removal has taken the directory again, and the check repeats the attempt.
     if (error.code === "missing") throw error;

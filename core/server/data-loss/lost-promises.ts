@@ -5,8 +5,8 @@
  * docs/internals/recovery.md has the argument.
  */
 import type { Millis } from "../../actor.ts";
-import type { Notification } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
+import type { Peer } from "./peers.ts";
 
 export class LostPromises {
   /** The highest epoch that a voter has reported. */
@@ -22,11 +22,11 @@ export class LostPromises {
     this.#view = view;
   }
 
-  onHeard(now: Millis, from: number, { report, peerEpoch }: Notification): void {
-    if (!this.#view.isVoter(from)) return;
-    this.epoch = Math.max(this.epoch, report?.acceptedEpoch ?? peerEpoch);
-    this.#heard.add(from);
-    if (now >= this.settledAt && report?.currentEpoch !== 0) this.#witnesses.add(from);
+  onHeard(now: Millis, peer: Peer): void {
+    if (!this.#view.isVoter(peer.id)) return;
+    this.epoch = Math.max(this.epoch, peer.acceptedEpoch);
+    this.#heard.add(peer.id);
+    if (now >= this.settledAt && (peer.kind === "apache" || peer.hasAdopted)) this.#witnesses.add(peer.id);
   }
 
   /** Whether {@link epoch} covers every lost promise: all voters have answered, or a witness in every quorum has. */

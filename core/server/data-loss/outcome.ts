@@ -3,7 +3,8 @@ import { counterOf, epochOf } from "../../base/zxid.ts";
 import type { CopyName } from "../loss-request.ts";
 import { isEmptyCopy, OUTCOME_DONE, OUTCOME_OTHER, OUTCOME_PENDING } from "../loss-request.ts";
 import { copyNamed } from "./acceptance.ts";
-import { areApart } from "./copies.ts";
+import type { Copy } from "./copies.ts";
+import { areForeign } from "./copies.ts";
 import type { OwnData } from "./own-state.ts";
 import type { Situation } from "./situation.ts";
 import type { WaitName } from "./waits.ts";
@@ -21,8 +22,9 @@ export interface Expectation {
 export function expectationOf(s: Situation, wait: WaitName | undefined, copy: CopyName): Expectation {
   const chosen = copyNamed(s, wait, copy);
   const spanIds = chosen?.ensemble?.spanIds ?? [];
-  const isSeeded = chosen?.id === s.seededAhead;
-  const rivals = [...s.voters, ...s.others].filter((one) => isSeeded || one.isOther === true || areApart(one, chosen));
+  const choosesSeeded = chosen?.id === s.seededAhead;
+  const isRival = (one: Copy): boolean => one.isGivenUp || (chosen !== undefined && areForeign(one, chosen));
+  const rivals = [...s.voterCopies, ...s.foreignCopies].filter((one) => choosesSeeded || isRival(one));
   const newest = rivals.flatMap(({ ensemble }) => ensemble?.spanIds.slice(-1) ?? []);
   const rivalSpanIds = newest.filter((id) => !spanIds.includes(id));
   return { copy, spanIds, rivalSpanIds, acceptedEpoch: s.member.data.acceptedEpoch };
@@ -32,7 +34,7 @@ export function expectationOf(s: Situation, wait: WaitName | undefined, copy: Co
 export function outcomeOf(s: Situation, expected: Expectation | undefined): string {
   if (expected === undefined) return `${OUTCOME_OTHER}the member has restarted, and no longer has the request`;
   if (!s.isServing) return `${OUTCOME_PENDING}the member does not serve yet`;
-  const [rival] = s.apart;
+  const [rival] = s.contestedCopies;
   if (rival !== undefined) return `${OUTCOME_PENDING}server ${rival.id} still has the other side's data`;
   return isServed(s.member.data, expected)
     ? OUTCOME_DONE

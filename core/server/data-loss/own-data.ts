@@ -1,4 +1,5 @@
-/** Reads what the table needs to know off a member's files and its tree. */
+/** Decodes a member's own files and tree into what the table needs to know, as peers.ts does for the other members. */
+import type { Zxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
 import { identityOf } from "../../storage/identity.ts";
 import { hasData } from "../../tree/data-age.ts";
@@ -6,9 +7,36 @@ import type { DataTree } from "../../tree/data-tree.ts";
 import type { RoleHost } from "../../zab/role.ts";
 import type { Repair } from "../repair.ts";
 import type { OwnData } from "./own-state.ts";
-import { hasAdopted } from "./own-state.ts";
 
 type Host = Pick<RoleHost, "epochs" | "lineage" | "view"> & { readonly repair: Repair };
+
+/** A member's history as the storage numbers it: the epoch 0 is none, and the `lastZxid` -1 means that nothing is loaded. */
+interface StoredHistory {
+  readonly currentEpoch: number;
+  readonly seededEpoch: number | undefined;
+  readonly lastZxid: Zxid;
+  /** The last txn that can be read of a history that is not loaded. */
+  readonly surviving: Zxid;
+}
+
+type History = Pick<OwnData, "currentEpoch" | "hasEpoch" | "hasAdopted" | "isSeeded" | "isLoaded" | "lastZxid">;
+
+export function decodeHistory({ currentEpoch, seededEpoch, lastZxid, surviving }: StoredHistory): History {
+  const isLoaded = lastZxid >= 0;
+  return {
+    currentEpoch,
+    hasEpoch: currentEpoch > 0,
+    hasAdopted: isAdopted(currentEpoch, seededEpoch),
+    isSeeded: seededEpoch !== undefined,
+    isLoaded,
+    lastZxid: isLoaded ? lastZxid : surviving,
+  };
+}
+
+/** Whether a leader has given the member its epoch. One derived from seeded data is no proof. */
+export function isAdopted(currentEpoch: number, seededEpoch: number | undefined): boolean {
+  return currentEpoch > 0 && currentEpoch !== seededEpoch;
+}
 
 /**
  * Damaged files count as data if a node or txn in them can be read, or if the server has joined an ensemble of a known
@@ -21,15 +49,15 @@ export function readOwnData(
   joined: readonly number[],
   bugs: Bugs,
 ): OwnData {
-  const { identity, spans, isOther, seededEpoch, hasServed } = lineage;
+  const { identity, spans, isOther: isGivenUp, seededEpoch, hasServed } = lineage;
   const { accepted: acceptedEpoch, current: currentEpoch } = epochs;
-  const lastZxid = tree.lastProcessedZxid;
-  const readableSince = lastZxid < 0 ? repair.remains?.since : undefined;
-  const hasNeverServed =
-    hasAdopted({ currentEpoch, seededEpoch }) && view.isVoter(view.myId) && !joined.includes(view.myId);
+  const { surviving } = repair;
+  const history = decodeHistory({ currentEpoch, seededEpoch, lastZxid: tree.lastProcessedZxid, surviving });
+  const readableSince = history.isLoaded ? undefined : repair.remains?.since;
+  const hasNeverServed = history.hasAdopted && view.isVoter(view.myId) && !joined.includes(view.myId);
   const isKnown = identity !== undefined || spans.length > 0;
-  const hasJoined = (currentEpoch > 0 || repair.remains !== undefined) && isKnown && !hasNeverServed;
-  const isDamaged = lastZxid < 0 && (hasJoined || readableSince !== undefined);
+  const hasJoined = (history.hasEpoch || repair.remains !== undefined) && isKnown && !hasNeverServed;
+  const isDamaged = !history.isLoaded && (hasJoined || readableSince !== undefined);
   const { id, beganEmpty, since } = identity ?? identityOf(tree);
   const origin = {
     id,
@@ -38,19 +66,6 @@ export function readOwnData(
     spanIds: spans.map((span) => span.id),
     hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed,
   };
-  const { surviving } = repair;
   const openChoice = lineage.openChoice && lineage.isStored ? lineage.openChoice : undefined;
-  return {
-    acceptedEpoch,
-    currentEpoch,
-    lastZxid,
-    surviving,
-    origin,
-    spans,
-    joined,
-    isOther,
-    openChoice,
-    seededEpoch,
-    hasServed,
-  };
+  return Object.assign(history, { acceptedEpoch, origin, spans, joined, isGivenUp, openChoice, hasServed });
 }

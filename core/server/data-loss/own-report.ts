@@ -1,33 +1,38 @@
-/** How a member describes its own data to the others, and how it votes with that data. */
+/** Encodes a member's own data for its election messages, which peers.ts decodes: its report, and the zxid of its vote. */
 import type { Zxid } from "../../base/zxid.ts";
 import { packZxid, ZXID_ZERO } from "../../base/zxid.ts";
-import type { MemberReport } from "../../protocol/election-messages.ts";
+import type { EnsembleReport, MemberReport, Standing } from "../../protocol/election-messages.ts";
 import { ZXID_NONE } from "../../protocol/quorum-packets.ts";
 import type { Origin } from "../../storage/identity.ts";
 import { areDifferentEnsembles } from "../../storage/identity.ts";
 import { lastTxnAt, spanOf } from "../../storage/lineage.ts";
 import type { Member } from "./own-state.ts";
-import { hasAdopted, isHeld, isWriting } from "./own-state.ts";
+import { isHeld, isWriting } from "./own-state.ts";
+
+export interface OwnReport extends MemberReport {
+  readonly standing: Standing & { readonly ensemble: EnsembleReport };
+}
 
 /** It is appended to each election message. */
-export function reportOf(member: Member): MemberReport {
+export function reportOf(member: Member): OwnReport {
   const { data, state } = member;
   const { lastZxid, spans, origin } = data;
   const { id, beganEmpty, since, spanIds, isFork = false } = reportedOrigin(member);
   const countsAsEmpty = state.proxyVote !== undefined;
-  const servesTxns = member.activity === "serving" && lastTxnAt(spans, lastZxid) > 0;
+  const servesTxns = member.activity === "serving" && data.isLoaded && lastTxnAt(spans, lastZxid) > 0;
   const hasData = origin.hasData && !countsAsEmpty;
   const standing = {
-    lacksHistory: state.damage !== undefined || lastZxid < 0 || isHeld(member),
-    lastZxid: lastZxid < 0 ? data.surviving : lastZxid,
-    isOther: data.isOther,
+    lacksHistory: state.damage !== undefined || !data.isLoaded || isHeld(member),
+    lastZxid,
+    isOther: data.isGivenUp,
     recoversUnattended: member.recoverFromBestCopy,
     acceptsLossAfter: state.command?.copy.zxid ?? ZXID_NONE,
     servedSpanId: (servesTxns && spanOf(spans, packZxid(data.currentEpoch, 0))?.id) || 0,
     ensemble: { id, beganEmpty, since, spanIds, isFork, hasData, acceptedId: state.command?.copy.ensemble ?? 0 },
   };
   // A server that has had data and reports epoch 0 has lost its disk, so the others do not count its vote.
-  const currentEpoch = Math.max(hasAdopted(data) ? data.currentEpoch : 0, countsAsEmpty ? 1 : 0);
+  // A vote after an accepted loss has to count, so it comes with epoch 1 at least.
+  const currentEpoch = Math.max(data.hasAdopted ? data.currentEpoch : 0, countsAsEmpty ? 1 : 0);
   return { acceptedEpoch: data.acceptedEpoch, currentEpoch, joined: data.joined, standing };
 }
 
@@ -37,7 +42,7 @@ export function votingZxid(member: Member): Zxid {
   if (bugs.voteIgnoresHistory || state.proxyVote !== undefined) return ZXID_ZERO;
   if (state.damage !== undefined) return bugs.votesBeforeRepair ? ZXID_ZERO : ZXID_NONE;
   // No role may begin while a record is being written.
-  return isHeld(member) || isWriting(state) ? ZXID_NONE : data.lastZxid;
+  return isHeld(member) || isWriting(state) || !data.isLoaded ? ZXID_NONE : data.lastZxid;
 }
 
 /** Whether the member has data, and `theirs` describes another ensemble's. */
@@ -55,5 +60,5 @@ function reportedOrigin({ data: { origin, openChoice } }: Member): Origin {
 export function refusesLeaderOf(member: Member, theirs: Origin): boolean {
   const { data, state } = member;
   const needsChoice = theirs.beganEmpty || data.openChoice?.kind === "fork";
-  return needsChoice && !data.isOther && state.proxyVote === undefined && isOfOtherEnsemble(member, theirs);
+  return needsChoice && !data.isGivenUp && state.proxyVote === undefined && isOfOtherEnsemble(member, theirs);
 }

@@ -36,7 +36,7 @@ export interface OwnState {
   readonly proxyVote: Omit<Vote, "round"> | undefined;
   /** The copy that the operator has named here. If its server fails, an older copy is not used. */
   readonly command: { readonly copy: CopyName; readonly until: Millis } | undefined;
-  /** The directory held no txn at the start. */
+  /** The start loaded no txn. */
   readonly startedEmpty: boolean;
 }
 
@@ -44,18 +44,23 @@ export interface OwnState {
 export interface OwnData {
   readonly acceptedEpoch: number;
   readonly currentEpoch: number;
-  /** -1 if the history cannot be loaded, or is missing without `db.autocreate`. `surviving` is then the last txn that can be read. */
+  /** It has a currentEpoch: a leader's, or one that it has derived from seeded data. */
+  readonly hasEpoch: boolean;
+  /** It has taken a leader's epoch. */
+  readonly hasAdopted: boolean;
+  /** False if the history is damaged, or is missing without `db.autocreate`. */
+  readonly isLoaded: boolean;
+  /** The last txn that can be read. */
   readonly lastZxid: Zxid;
-  readonly surviving: Zxid;
   readonly origin: Origin & { readonly hasData: boolean };
   readonly spans: Spans;
   readonly joined: readonly number[];
   /** The history is given up for another. */
-  readonly isOther: boolean;
+  readonly isGivenUp: boolean;
   /** It counts only once it is durable, so that the operator is offered no choice that a restart could make. */
   readonly openChoice: OpenChoice | undefined;
-  /** The epoch of data that was copied in without epoch files, until the member follows a leader. */
-  readonly seededEpoch: number | undefined;
+  /** Its data was copied in without epoch files, and it has followed no leader since. */
+  readonly isSeeded: boolean;
   /** This process has served with this history. */
   readonly hasServed: boolean;
 }
@@ -80,14 +85,9 @@ export const INTACT: OwnState = {
   startedEmpty: false,
 };
 
-/** Whether the member has ever taken a leader's epoch. One derived from seeded data is no proof. */
-export function hasAdopted({ currentEpoch, seededEpoch }: Pick<OwnData, "currentEpoch" | "seededEpoch">): boolean {
-  return currentEpoch > 0 && currentEpoch !== seededEpoch;
-}
-
 /** Its files are intact, but it does not vote. The hold of an empty voter ends when it adopts an epoch. */
 export function isHeld({ data, state }: Member): boolean {
-  return hasAdopted(data) ? data.openChoice?.kind === "seeded" : state.hold !== undefined;
+  return data.hasAdopted ? data.openChoice?.kind === "seeded" : state.hold !== undefined;
 }
 
 export function isWriting({ step }: OwnState): boolean {
@@ -96,9 +96,9 @@ export function isWriting({ step }: OwnState): boolean {
 
 /** `state` has the damage that the start has found, if any. */
 export function stateAtStart({ view, recoverFromBestCopy, data, state }: Member): OwnState {
-  const startedEmpty = data.lastZxid <= 0;
+  const startedEmpty = !data.isLoaded || data.lastZxid === 0;
   const awaitsMembers = recoverFromBestCopy && startedEmpty && !view.isAlone && view.isVoter(view.myId);
-  const lacksPromises = state.damage !== undefined && !hasAdopted(data);
+  const lacksPromises = state.damage !== undefined && !data.hasAdopted;
   return {
     ...state,
     startedEmpty,
@@ -111,9 +111,9 @@ export function stateAtStart({ view, recoverFromBestCopy, data, state }: Member)
 export function assertPossible({ view, bugs, activity, data, state }: Member): void {
   const { damage, step, hold, proxyVote } = state;
   const needsRepair = damage !== undefined;
-  if (data.isOther && !bugs.otherHistoryDeleted)
+  if (data.isGivenUp && !bugs.otherHistoryDeleted)
     invariant(needsRepair, "a member that has given its history up needs a repair");
-  if (data.isOther) invariant(data.openChoice === undefined, "a history that is given up awaits no choice");
+  if (data.isGivenUp) invariant(data.openChoice === undefined, "a history that is given up awaits no choice");
   if (step === "asking" || step === "finishing") invariant(needsRepair, `only a member in need of a repair is ${step}`);
   if (step === "finishing") invariant(activity === "between", "a repair finishes between an election and service");
   if (hold !== undefined) invariant(state.startedEmpty, "only an empty voter waits for data");

@@ -20,18 +20,20 @@ import type { Repair } from "../repair.ts";
 import { REPAIR_OF_EMPTY } from "../repair.ts";
 import type { Copy } from "./copies.ts";
 import { LostPromises } from "./lost-promises.ts";
-import { readOwnData } from "./own-data.ts";
+import { isAdopted, readOwnData } from "./own-data.ts";
 import type { Member, OwnStateCell } from "./own-state.ts";
-import { hasAdopted, isHeld, stateAtStart } from "./own-state.ts";
+import { isHeld, stateAtStart } from "./own-state.ts";
+import type { Peer } from "./peers.ts";
+import { decodePeer } from "./peers.ts";
 import { isPlausible, screen } from "./screening.ts";
 import { Situation } from "./situation.ts";
 import type { Action } from "./table.ts";
-import { decide, RULES, stateAfter } from "./table.ts";
+import { decideOnMessage, RULES, stateAfter } from "./table.ts";
 
 const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
 const REPAIR_OF_SEEDED =
   "this server was given data, but the others have a history of their own: it does not vote until it has theirs";
-const REPAIR_OF_OTHER =
+const REPAIR_OF_GIVEN_UP =
   "the ensemble has another history than this server: it does not vote until it has set its own aside";
 
 type Host = Pick<RoleHost, "config" | "ensemble" | "view" | "epochs" | "lineage" | "disk"> & {
@@ -57,7 +59,7 @@ export class Rejoin {
   readonly #state: OwnStateCell;
   readonly #promises: LostPromises;
   /** Each member's latest election message. */
-  readonly #heard = new Map<number, Notification>();
+  readonly #heard = new Map<number, Peer>();
 
   constructor(host: Host, bugs: Bugs, lifecycle: Lifecycle) {
     this.#host = host;
@@ -69,7 +71,7 @@ export class Rejoin {
   }
 
   get hasAdopted(): boolean {
-    return hasAdopted({ currentEpoch: this.#host.epochs.current, seededEpoch: this.#host.lineage.seededEpoch });
+    return isAdopted(this.#host.epochs.current, this.#host.lineage.seededEpoch);
   }
 
   get member(): Member {
@@ -89,7 +91,7 @@ export class Rejoin {
   /** Only the actions of an empty voter depend on `now`. */
   situation(now: Millis = 0): Situation {
     const { links } = this.#life.election;
-    const heard = Array.from(this.#heard, ([id, n]) => ({ id, n, isConnected: links.isUp(id) }));
+    const heard = Array.from(this.#heard, ([id, peer]) => ({ peer, isConnected: links.isUp(id) }));
     return new Situation(this.member, heard, now >= this.#promises.settledAt);
   }
 
@@ -101,7 +103,7 @@ export class Rejoin {
     if (lineage.isOther && !repair.isNeeded) {
       const evidence = "an earlier run found that";
       repair.begin(cx, evidence);
-      cx.facts.log("error", REPAIR_OF_OTHER, { evidence });
+      cx.facts.log("error", REPAIR_OF_GIVEN_UP, { evidence });
     }
     this.#state.update(stateAtStart(this.member));
   }
@@ -113,39 +115,39 @@ export class Rejoin {
 
   /** Sees each notification before the election does, and says how it counts there. */
   screen(cx: Context, from: number, n: Notification): Screened {
-    const message = { from, n };
-    if (this.#host.view.has(from)) this.#heard.set(from, n);
+    const peer = decodePeer(from, n);
+    if (this.#host.view.has(from)) this.#heard.set(from, peer);
     let s = this.situation(cx.now);
-    if (!s.isApart(n)) this.joined.onHeard(cx, from, n.report);
+    if (!s.isForeign(peer)) this.joined.onHeard(cx, from, n.report);
     // A role may have been writing its epoch when the loss was found. The promises are still needed then.
-    if (isPlausible(s, message) && (!s.hasAdopted || s.member.state.step !== "ready"))
-      this.#promises.onHeard(cx.now, from, n);
+    if (isPlausible(s, peer) && (!s.hasAdopted || s.member.state.step !== "ready"))
+      this.#promises.onHeard(cx.now, peer);
     for (let actions = 0; ; actions++) {
-      const { action } = decide((s = this.situation(cx.now)), message);
+      const { action } = decideOnMessage((s = this.situation(cx.now)), peer);
       if (action === undefined) break;
       invariant(actions < Object.keys(RULES).length, "no row applies twice to one message");
       this.act(cx, action);
     }
     if (this.#life.isElecting) this.#advance(cx);
-    return screen(s, message);
+    return screen(s, peer);
   }
 
   /** This server has begun to serve, or has another history. The messages of its own ensemble are out of date. */
   forgetOthers(): void {
     const s = this.situation();
-    for (const [id, n] of this.#heard) if (!s.isApart(n)) this.#heard.delete(id);
+    for (const [id, peer] of this.#heard) if (!s.isForeign(peer)) this.#heard.delete(id);
   }
 
   act(cx: Context, action: Action): void {
     const { lineage, repair } = this.#host;
     const before = this.member;
     const after = stateAfter(before.state, action);
-    if (after.damage !== before.state.damage) repair.begin(cx, after.damage!);
+    if (after.damage !== undefined && before.state.damage === undefined) repair.begin(cx, after.damage);
     this.#state.update(after);
     switch (action.does) {
       case "giveUp":
         [lineage.isOther, lineage.openChoice] = [true, undefined];
-        cx.facts.log("error", REPAIR_OF_OTHER, { evidence: action.evidence });
+        cx.facts.log("error", REPAIR_OF_GIVEN_UP, { evidence: action.evidence });
         return this.#life.onDataLost(cx);
       case "needRepair": {
         const { damage, isListed, isSeeded } = action;

@@ -1,23 +1,16 @@
 /** How an election message counts, given whose data its sender has. */
 import { coversHistory } from "../../election/additions/demotion.ts";
 import type { Screened } from "../../election/host.ts";
-import type { Notification } from "../../protocol/election-messages.ts";
-import { PeerState } from "../../protocol/election-messages.ts";
 import { EPOCHS_AHEAD_MAX } from "../../storage/epochs.ts";
 import { refusesLeaderOf, votingZxid } from "./own-report.ts";
+import type { Peer } from "./peers.ts";
 import type { Situation } from "./situation.ts";
 
-export interface Message {
-  readonly from: number;
-  readonly n: Notification;
-}
-
-export function screen(s: Situation, message: Message): Screened {
-  const { from, n } = message;
+export function screen(s: Situation, peer: Peer): Screened {
   if (s.member.bugs.wipedMemberVotes) return "counts";
-  if (isExcluded(s, message)) return "ignored";
-  if (n.state === PeerState.looking) return s.isEmptied(from, n.report?.currentEpoch) ? "no-history" : "counts";
-  const disturbs = n.report !== undefined && s.isElecting && s.isAhead;
+  if (isExcluded(s, peer)) return "ignored";
+  if (peer.role === "looking") return s.hasLostVolume(peer) ? "no-history" : "counts";
+  const disturbs = peer.kind !== "apache" && s.isElecting && s.isLeaderOutdated;
   return s.member.state.step === "ready" && !disturbs ? "counts" : "ignored";
 }
 
@@ -26,20 +19,20 @@ export function screen(s: Situation, message: Message): Screened {
  * A member follows a leader that it does not refuse. And a member without data votes for the data of the other ensemble
  * if neither side lists it as joined: its own ensemble then never served, and it has lost no write of the other.
  */
-export function isExcluded(s: Situation, { from, n }: Message): boolean {
-  if (!s.isApart(n)) return false;
-  const { view, member } = s;
-  const theirs = n.report!.standing!.ensemble!;
-  if (n.state !== PeerState.looking && !refusesLeaderOf(member, theirs)) return false;
+export function isExcluded(s: Situation, peer: Peer): boolean {
+  if (peer.kind !== "vivarium" || !s.isForeign(peer)) return false;
+  const { self, member } = s;
+  const theirs = peer.copy.ensemble;
+  if (peer.role !== "looking" && !refusesLeaderOf(member, theirs)) return false;
   if (s.hasData && theirs.hasData) return true;
-  const withoutData = s.hasData ? from : view.myId;
-  if ([s.report, n.report!].some(({ joined }) => joined.includes(withoutData))) return true;
-  if (!s.hasData || n.leader === view.myId) return false;
-  const own = { ...n, zxid: votingZxid(member), peerEpoch: member.data.currentEpoch };
-  return n.state !== PeerState.looking || coversHistory(n, own);
+  const withoutData = s.hasData ? peer : self;
+  if ([self, peer].some(({ joined }) => joined.includes(withoutData.id))) return true;
+  if (!s.hasData || peer.vote.leader === self.id) return false;
+  const own = { ...peer.vote, zxid: votingZxid(member), peerEpoch: member.data.currentEpoch };
+  return peer.role !== "looking" || coversHistory(peer.vote, own);
 }
 
 /** An epoch that is far too high comes from a corrupt file. */
-export function isPlausible({ view }: Situation, { from, n }: Message): boolean {
-  return view.has(from) && (n.report?.acceptedEpoch ?? n.peerEpoch) <= EPOCHS_AHEAD_MAX;
+export function isPlausible({ view }: Situation, peer: Peer): boolean {
+  return view.has(peer.id) && peer.acceptedEpoch <= EPOCHS_AHEAD_MAX;
 }

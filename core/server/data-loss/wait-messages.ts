@@ -5,10 +5,11 @@
 import { cite } from "../../base/manual.ts";
 import { shellQuote } from "../../base/printable.ts";
 import { formatZxid } from "../../base/zxid.ts";
+import { invariant } from "../../invariant.ts";
 import { formatJavaDate } from "../../session/dump.ts";
 import { formatCopy } from "../loss-request.ts";
-import type { Copy } from "./copies.ts";
-import { absentMembers, bestCopy, bestOf, canLead, nameOfCopy } from "./copies.ts";
+import type { Copy, IdentifiedCopy } from "./copies.ts";
+import { absentMembers, bestCopy, bestOf, canLead, idsOf, isIdentified, nameOfCopy } from "./copies.ts";
 import type { WaitFacts, WaitKind, WaitName } from "./waits.ts";
 import { absentVoters, bestVoter, observerAhead, unreadableMembers, WAITS } from "./waits.ts";
 
@@ -66,7 +67,7 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
   ],
   leaderEpochOlder: ({ leader }) => [
     [
-      `the leader's epoch ${leader!.peerEpoch} is below one that this server has accepted`,
+      `the leader's epoch ${leader?.vote.peerEpoch} is below one that this server has accepted`,
       "It joins at the next election, which its data may win",
       `${COMPARE}, stop this server, move version-2 out of its directories, and start it with the command`,
     ],
@@ -95,8 +96,8 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
       "Only if they are gone for good, the command drops that configuration, and any write that only they have",
     ]),
   seededAhead(facts, directories) {
-    const seeded = facts.voters.find(({ id }) => id === facts.seededAhead)!;
-    const other = bestOf(facts.voters.filter((copy) => copy !== seeded))!;
+    const seeded = facts.voterCopies.find(({ id }) => id === facts.seededAhead)!;
+    const other = bestOf(facts.voterCopies.filter((copy) => copy !== seeded))!;
     const reason = [
       `server ${seeded.id} was given data up to ${formatZxid(seeded.zxid)}, ${WITH_LATER_WRITES}`,
       `Server ${other.id} has data up to ${formatZxid(other.zxid)}`,
@@ -131,21 +132,24 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
 };
 
 function describeEnsembles(facts: WaitFacts, directories: Directories): Advice {
-  const { view, voters, observers, apart } = facts;
-  const own = [...voters, ...observers].find(({ id }) => id === view.myId)!;
-  const sideOf = ({ ensemble }: Copy): Copy => {
-    const copies = [...voters, ...observers, ...apart].filter((copy) => copy.ensemble?.id === ensemble!.id);
-    return bestCopy(view, copies) ?? bestOf(copies)!;
+  const { view, voterCopies, observerCopies, contestedCopies } = facts;
+  const all = [...voterCopies, ...observerCopies, ...contestedCopies].filter(isIdentified);
+  const own = all.find(({ id }) => id === view.myId);
+  const contested = bestOf(contestedCopies);
+  invariant(own !== undefined && contested !== undefined, "a choice has two sides");
+  const sideOf = (one: IdentifiedCopy): IdentifiedCopy => {
+    const copies = all.filter(({ ensemble }) => ensemble.id === one.ensemble.id);
+    return bestCopy(view, copies) ?? bestOf(copies) ?? one;
   };
-  const [older, newer] = [sideOf(own), sideOf(bestOf(apart)!)].sort(
+  const [older, newer] = [sideOf(own), sideOf(contested)].sort(
     (a, b) =>
       Number(isWorthServing(b)) - Number(isWorthServing(a)) ||
-      a.ensemble!.since - b.ensemble!.since ||
+      a.ensemble.since - b.ensemble.since ||
       Number(isFork(b)) - Number(isFork(a)),
-  ) as [Copy, Copy];
-  const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble!.hasData);
+  ) as [IdentifiedCopy, IdentifiedCopy];
+  const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble.hasData);
   const reason = [
-    `${isFork(older) || isFork(newer) ? "data that has diverged from this server's" : "another ensemble's data"} is on ${servers(apart.map(({ id }) => id))}`,
+    `${isFork(older) || isFork(newer) ? "data that has diverged from this server's" : "another ensemble's data"} is on ${servers(idsOf(contestedCopies))}`,
     describeCopy(older, newer),
     describeCopy(newer, older),
     // A member that serves does not keep track of the others.
@@ -172,16 +176,16 @@ function describeAbsent(facts: WaitFacts): string[] {
   ];
 }
 
-const isFork = ({ ensemble }: Copy): boolean => ensemble!.isFork === true;
+const isFork = ({ ensemble }: IdentifiedCopy): boolean => ensemble.isFork === true;
 
-function isWorthServing({ ensemble, zxid }: Copy): boolean {
-  return ensemble!.hasData && zxid > 0;
+function isWorthServing({ ensemble, zxid }: IdentifiedCopy): boolean {
+  return ensemble.hasData && zxid > 0;
 }
 
-function describeCopy(copy: Copy, other: Copy): string {
-  const { hasData, since } = copy.ensemble!;
+function describeCopy(copy: IdentifiedCopy, other: IdentifiedCopy): string {
+  const { hasData, since } = copy.ensemble;
   // Most ensembles once began empty. To say so of a fork, or of its other side, would suggest that it has lost its data.
-  const beganEmpty = copy.ensemble!.beganEmpty && !isFork(copy) && !(isFork(other) && since === other.ensemble!.since);
+  const beganEmpty = copy.ensemble.beganEmpty && !isFork(copy) && !(isFork(other) && since === other.ensemble.since);
   const data = isWorthServing(copy)
     ? `${copy.isIntact ? "data" : "damaged data, readable"} up to ${formatZxid(copy.zxid)}`
     : hasData
@@ -192,13 +196,12 @@ function describeCopy(copy: Copy, other: Copy): string {
 
 /** How the reason of every wait for lost data begins. */
 function describeLoss(facts: WaitFacts): string[] {
-  const { voters } = facts;
-  const [others, lacking] = [true, false].map((isOther) =>
-    voters.flatMap((copy) => (!copy.isIntact && (copy.isOther ?? false) === isOther ? [copy.id] : [])),
-  ) as [number[], number[]];
+  const abstaining = facts.voterCopies.filter(({ isIntact }) => !isIntact);
+  const givenUp = idsOf(abstaining.filter(({ isGivenUp }) => isGivenUp));
+  const lacking = idsOf(abstaining.filter(({ isGivenUp }) => !isGivenUp));
   const causes = [
     ...(lacking.length === 0 ? [] : [`data is damaged, missing or replaced on ${servers(lacking)}`]),
-    ...(others.length === 0 ? [] : [`the data of ${servers(others)} is intact, but differs from the last leader's`]),
+    ...(givenUp.length === 0 ? [] : [`the data of ${servers(givenUp)} is intact, but differs from the last leader's`]),
   ];
   // Beside a seeded voter that no longer answers, intact voters abstain too.
   const lines =

@@ -3,20 +3,20 @@
  * wait-messages.ts words it for the log and `vivarium status`. The manual's table of waits is made from these rows.
  */
 import { linkTo } from "../../base/manual.ts";
-import type { Notification } from "../../protocol/election-messages.ts";
 import { QuorumConfig } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Copies, Copy } from "./copies.ts";
-import { absentMembers, bestCopy, bestOf } from "./copies.ts";
+import { absentMembers, bestCopy, bestOf, idsOf } from "./copies.ts";
+import type { Peer } from "./peers.ts";
 
 export interface WaitFacts extends Copies {
   readonly view: QuorumView;
   readonly isServing: boolean;
   readonly hasLeader: boolean;
-  readonly leader: Notification | undefined;
+  readonly leader: Peer | undefined;
   readonly followed: number | undefined;
   /** The leader's epoch is over for this server, and that leader will not step down for it. */
-  readonly isAhead: boolean;
+  readonly isLeaderOutdated: boolean;
   /** A voter that was given later txns than a quorum of the others has. */
   readonly seededAhead: number | undefined;
   /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
@@ -68,7 +68,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     cause:
       "A voter has another ensemble's data, or data that has diverged from the member's. The side with a quorum serves meanwhile.",
     wayOut: `[Choose a side](${linkTo("twoEnsembles")}).`,
-    applies: ({ view, apart, isServing }) => apart.some(({ id }) => isServing || view.isVoter(id)),
+    applies: ({ view, contestedCopies, isServing }) => contestedCopies.some(({ id }) => isServing || view.isVoter(id)),
   },
   leaderUnknown: {
     kind: "repair",
@@ -94,7 +94,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     cause:
       "The leader runs Apache or a release before 0.3.0, in an earlier epoch than the member's. The member's data may win the next election.",
     wayOut: `Compare. Then [empty](${linkTo("emptyMember")}) the member, and start it.`,
-    applies: ({ isAhead }) => isAhead,
+    applies: ({ isLeaderOutdated }) => isLeaderOutdated,
   },
   lostEpochs: {
     kind: "repair",
@@ -108,7 +108,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     says: "Run the command on each absent voter that has its data",
     cause: "Too few voters are reachable.",
     wayOut: `Start those that are stopped. If their data is lost, [recover from the lost quorum](${linkTo("lostQuorum")}). If the reason names a voter that runs, see [members that refuse each other](${linkTo("refusals")}).`,
-    applies: ({ view, hasLeader, voters }) => !hasLeader && !view.current.containsQuorum(idsOf(voters)),
+    applies: ({ view, hasLeader, voterCopies }) => !hasLeader && !view.current.containsQuorum(idsOf(voterCopies)),
   },
   pendingConfig: {
     kind: "config",
@@ -116,21 +116,21 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     cause: "A pending reconfig has no quorum.",
     wayOut:
       "Start the voters of the old and the new list. If they are gone for good, run the command that the member prints.",
-    applies: ({ view, hasLeader, voters }) => !hasLeader && !view.containsQuorum(idsOf(voters)),
+    applies: ({ view, hasLeader, voterCopies }) => !hasLeader && !view.containsQuorum(idsOf(voterCopies)),
   },
   seededAhead: {
     kind: "data",
     says: "that the other voters have never had",
     cause: "One voter was restored offline with later writes than the others have. No member serves.",
     wayOut: `[Choose a side](${linkTo("twoEnsembles")}).`,
-    applies: (facts) => isQuorumLost(facts) && facts.voters.some(({ id }) => id === facts.seededAhead),
+    applies: (facts) => isQuorumLost(facts) && facts.voterCopies.some(({ id }) => id === facts.seededAhead),
   },
   chosenAbsent: {
     kind: "data",
     says: "Only if that data is gone",
     cause: "The only data on the running voters was given up for a side that is down.",
     wayOut: `Start the absent members. If their data is gone, [recover from the lost quorum](${linkTo("lostQuorum")}).`,
-    applies: (facts) => isQuorumLost(facts) && bestVoter(facts)?.isOther === true && isAnyAbsent(facts),
+    applies: (facts) => isQuorumLost(facts) && bestVoter(facts)?.isGivenUp === true && isAnyAbsent(facts),
   },
   bestCopy: {
     kind: "data",
@@ -165,7 +165,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     says: "is on server",
     cause: "Only an observer has another ensemble's data.",
     wayOut: `If you want the observer's data, [restore offline](${linkTo("offlineRestore")}) from its files. Otherwise [choose](${linkTo("twoEnsembles")}) the voters' side.`,
-    applies: ({ apart }) => apart.length > 0,
+    applies: ({ contestedCopies }) => contestedCopies.length > 0,
   },
 };
 
@@ -176,32 +176,30 @@ export function waitOf(facts: WaitFacts): WaitName | undefined {
   return NAMES.find((name) => (!facts.isServing || WAITS[name].kind === "ensemble") && WAITS[name].applies(facts));
 }
 
-export function absentVoters({ view, voters }: WaitFacts): number[] {
-  return view.voters().filter((id) => !idsOf(voters).includes(id));
+export function absentVoters({ view, voterCopies }: WaitFacts): number[] {
+  return view.voters().filter((id) => !idsOf(voterCopies).includes(id));
 }
 
-export function bestVoter({ view, voters }: WaitFacts): Copy | undefined {
-  return bestCopy(view, voters);
+export function bestVoter({ view, voterCopies }: WaitFacts): Copy | undefined {
+  return bestCopy(view, voterCopies);
 }
 
 /** The observer with later txns than every voter. */
 export function observerAhead(facts: WaitFacts): Copy | undefined {
-  const observer = bestOf(facts.observers);
+  const observer = bestOf(facts.observerCopies);
   return observer !== undefined && observer.zxid > (bestVoter(facts)?.zxid ?? 0) ? observer : undefined;
 }
 
-export function unreadableMembers({ voters, observers }: WaitFacts): number[] {
-  return idsOf([...voters, ...observers].filter(({ zxid, ensemble }) => zxid === 0 && ensemble?.hasData === true));
+export function unreadableMembers({ voterCopies, observerCopies }: WaitFacts): number[] {
+  return idsOf(
+    [...voterCopies, ...observerCopies].filter(({ zxid, ensemble }) => zxid === 0 && ensemble?.hasData === true),
+  );
 }
 
-function isQuorumLost({ view, hasLeader, voters }: WaitFacts): boolean {
-  return !hasLeader && !view.containsQuorum(idsOf(voters.filter(({ isIntact }) => isIntact)));
+function isQuorumLost({ view, hasLeader, voterCopies }: WaitFacts): boolean {
+  return !hasLeader && !view.containsQuorum(idsOf(voterCopies.filter(({ isIntact }) => isIntact)));
 }
 
 function isAnyAbsent(facts: WaitFacts): boolean {
   return absentMembers(facts.view, facts).length > 0;
-}
-
-function idsOf(copies: readonly Copy[]): number[] {
-  return copies.map(({ id }) => id);
 }

@@ -9,7 +9,9 @@ import type { QuorumConfig } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import { Leader } from "../../zab/leader/leader.ts";
 import type { Membership } from "../membership.ts";
+import { areForeign } from "../data-loss/copies.ts";
 import { reportOf, votingZxid } from "../data-loss/own-report.ts";
+import { decodeProvenance } from "../data-loss/peers.ts";
 import type { PeerLifecycle } from "./lifecycle.ts";
 import type { PeerParts } from "./parts.ts";
 import type { Contacts } from "../../quorum/contacts.ts";
@@ -62,10 +64,11 @@ export class PeerElectionHost implements ElectionHost {
     return screened;
   }
   onNewerConfig(cx: Context, config: QuorumConfig, n?: Notification): boolean {
+    const theirs = decodeProvenance(n);
     // Versions do not order the configurations of two histories.
-    if (n?.report?.standing?.isOther === true) return false;
+    if (theirs.isGivenUp) return false;
     const own = this.#life.rejoin.situation();
-    if (n !== undefined && own.member.data.origin.hasData && own.isApart(n)) return false;
+    if (own.member.data.origin.hasData && areForeign(own.self.copy, theirs)) return false;
     if (!this.#membership.adopt(cx, config, this.#life.recovered.tree)) return false;
     this.#life.election.viewChanged(cx);
     return true;

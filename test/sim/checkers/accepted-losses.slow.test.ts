@@ -70,14 +70,14 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
   const trials = {
     "a voter is down": [
       losing([crashAt(500, "server1", { down: 1900 }), ...shortened], rolling),
-      patch("R5", ACCEPTANCE, "voters.length === view.voters().length", "true"),
+      patch("R5", ACCEPTANCE, "voterCopies.length === view.voters().length", "true"),
     ],
     "the undamaged voters are a quorum": [
       losing([crashAt(0, "server4", { down: 2400 })], { observers: 1 }),
       {
         violates: "R5",
         edits: [
-          { file: "core/server/data-loss/table.js", find: 'hold !== "members"', replace: "true" },
+          { file: "core/server/data-loss/table.js", find: 'hold === "members" && s.hasHeardAll', replace: "false" },
           { file: ACCEPTANCE, find: "|| «mayElectWithNewVoters(s)»", replace: "false" },
         ],
       },
@@ -90,7 +90,7 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
           {
             file: ACCEPTANCE,
             find: "best?.zxid !== 0 || mayBeEmpty ? best : undefined",
-            replace: "best && voters.find(({ id }) => id === 3)",
+            replace: "best && voterCopies.find(({ id }) => id === 3)",
           },
           {
             file: "core/storage/epochs.js",
@@ -104,14 +104,14 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
       losing([crashAt(500, "server1", { down: 1900 }), wipe("server2"), shortened[1]], {
         config: { ...rolling.config, reconfigEnabled: true },
       }),
-      patch("R5", ACCEPTANCE, "bestCopy(view, voters) : «undefined»", "bestCopy(view, voters)"),
+      patch("R5", ACCEPTANCE, "bestCopy(view, voterCopies) : «undefined»", "bestCopy(view, voterCopies)"),
     ],
     "a voter does not rejoin after commits are lost": [
       losing([LAGGING, ...MAJORITY]),
       patch(
         "R5",
         "core/server/data-loss/screening.js",
-        "if («isExcluded(s, message)»)",
+        "if («isExcluded(s, peer)»)",
         "s.view.myId === 3 && s.needsRepair",
       ),
     ],
@@ -123,10 +123,7 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
       losing(shortened),
       patch("R1", "core/server/data-loss/rejoin.js", 'cx.facts.mark?.("lossAccepted")', "undefined"),
     ],
-    "no loss is accepted": [
-      losing(shortened),
-      patch("L1", "core/server/data-loss/table.js", "unattendedCopy(s)", "undefined"),
-    ],
+    "no loss is accepted": [losing(shortened), patch("L1", ACCEPTANCE, "?? «unattendedCopy(s)»", "undefined")],
   };
   expectToCatch(Object.entries(trials).map(([name, [one, bug]]) => ({ name, text: writeScenario(one), bug })));
 });

@@ -48,7 +48,10 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "first-start-accepts-a-loss-when-observer-is-late": {
     bug: {
       violates: "R5",
-      edits: [{ file: "core/server/data-loss/table.js", find: 'hold !== "members"', replace: "true" }, NEW_VOTERS],
+      edits: [
+        { file: "core/server/data-loss/table.js", find: 'hold === "members" && s.hasHeardAll', replace: "false" },
+        NEW_VOTERS,
+      ],
     },
   },
   // Voters that only wait for the other members have lost nothing.
@@ -60,7 +63,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // An empty voter keeps waiting for the voter that has the data.
   "empty-voter-passes-on-a-list-of-joined-voters": {
-    bug: patch("R4", "core/server/data-loss/table.js", "report?.currentEpoch ?? 0", "report?.joined.length ?? 0"),
+    bug: patch("R4", "core/server/data-loss/peers.js", "report?.currentEpoch ?? 0", "report?.joined.length ?? 0"),
   },
   // The salvaged tree has effects of lost txns, so a DIFF would give a lagging member another tree.
   "best-copy-ends-inside-its-snapshot": {
@@ -116,7 +119,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A member whose first snapshot is damaged before it adopts any epoch has no data to wait with.
   "first-snapshot-is-damaged-before-any-epoch": {
-    bug: patch("L1", "core/server/data-loss/own-data.js", "currentEpoch > 0 || repair.remains !== undefined", "true"),
+    bug: patch("L1", "core/server/data-loss/own-data.js", "history.hasEpoch || repair.remains !== undefined", "true"),
     reaches: "repaired from a leader",
   },
   // A member whose record of the members lags behind its files keeps the configuration in a SNAP.

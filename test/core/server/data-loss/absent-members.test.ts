@@ -11,7 +11,7 @@ test.each([
 ])("during a reconfiguration, the witnesses %j cover the lost promises: %s", (witnesses, areCovered) => {
   const promises = new LostPromises(situation({ ids: "1 2 3", proposed: "4 5 6" }, []).view);
   promises.settledAt = 0;
-  for (const id of witnesses) promises.onHeard(1, id, { report: { acceptedEpoch: 1, currentEpoch: 1 } });
+  for (const id of witnesses) promises.onHeard(1, { id, acceptedEpoch: 1, hasAdopted: true });
   expect(promises.areCovered).toBe(areCovered);
 });
 

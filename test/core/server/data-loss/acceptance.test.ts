@@ -4,7 +4,7 @@ import { packZxid as z } from "../../../../core/base/zxid.ts";
 import { parseCopy } from "../../../../core/server/loss-request.ts";
 import { answerRequest } from "../../../../core/server/data-loss/acceptance.ts";
 import { expectationOf } from "../../../../core/server/data-loss/outcome.ts";
-import { decide } from "../../../../core/server/data-loss/table.ts";
+import { decideOnCheck } from "../../../../core/server/data-loss/table.ts";
 import { describeWait } from "../../../../core/server/data-loss/wait-messages.ts";
 import { AHEAD, damaged, EMPTIED, following, intact, LAST, leading } from "../member-bench.ts";
 import {
@@ -89,7 +89,7 @@ test.each([
   ],
 ])("the answer to a request, with %s", (_, own, others, name, answer) => {
   const s = situation(own, others);
-  const result = answerRequest(s, decide(s).wait, name && parseCopy(name));
+  const result = answerRequest(s, decideOnCheck(s).wait, name && parseCopy(name));
   expect(typeof result === "string" ? result : "taken").toContain(answer);
 });
 
@@ -112,21 +112,21 @@ test.each([
   ["an observer is ahead", { ...LOST, ids: "1 2 3 4o" }, [intact(LAST), EMPTIED, intact(AHEAD)], "a:0x100000003"],
 ])("after a lost quorum, a request without a copy means the one in the advice: %s", (_, own, others, name) => {
   const s = situation(own, others);
-  const { wait } = decide(s);
+  const { wait } = decideOnCheck(s);
   expect(describeWait(wait, s, { dataDir: "data" }).command).toContain(`--copy ${name}`);
   expect(answerRequest(s, wait, undefined)).toEqual(parseCopy(name));
 });
 
 test("beside a quorum that offers a choice, a member is not advised to move its data away", () => {
-  expect(decide(situation({ acceptedEpoch: 3 }, serving(OTHER_EPOCH))).wait).toBeUndefined();
+  expect(decideOnCheck(situation({ acceptedEpoch: 3 }, serving(OTHER_EPOCH))).wait).toBeUndefined();
 });
 
 test.each([
   ["Apache's data", LOST, [apache(AHEAD), damaged(LAST)], "a:0x100000003", []],
   ["another ensemble", {}, [RIVAL], "a:0x100000003", [7]],
-  ["a history that was given up", {}, [damaged(AHEAD, { isOther: true, ensemble: THEIRS })], "a:0x100000003", [7]],
+  ["a history that was given up", {}, [damaged(AHEAD, { isGivenUp: true, ensemble: THEIRS })], "a:0x100000003", [7]],
   ["the old volumes beside a seeded voter", HELD, [SEEDED, damaged(LAST)], "0:0x500000001", [1, 1]],
 ])("the outcome of a request must not have the spans of %s", (_, own, others, name, rivalSpanIds) => {
   const s = situation(own, others);
-  expect(expectationOf(s, decide(s).wait, parseCopy(name))).toMatchObject({ rivalSpanIds });
+  expect(expectationOf(s, decideOnCheck(s).wait, parseCopy(name))).toMatchObject({ rivalSpanIds });
 });

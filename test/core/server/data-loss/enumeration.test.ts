@@ -17,9 +17,10 @@ test.each([
 ])("the enumeration finds a violation only without the row %s", (name, volumes, violation) => {
   const run = () => check({ ...volumes, starts: "in turn", hasClients: true }, new Set());
   run();
-  const { action } = RULES[name];
-  onTestFinished(() => void Object.assign(RULES[name], { action }));
-  Object.assign(RULES[name], { action: () => undefined });
+  const row = { ...RULES[name] };
+  onTestFinished(() => void Object.assign(RULES[name], row));
+  delete RULES[name].onMessage;
+  delete RULES[name].onCheck;
   expect(run).toThrow(violation);
 });
 

@@ -1,6 +1,7 @@
 /** Runs one combination of volumes through starts, a restart and the operator's commands, and checks three properties. */
 import { cite } from "../../../../core/base/manual.ts";
 import { EMPTY_COPY, OUTCOME_OTHER, parseCopy } from "../../../../core/server/loss-request.ts";
+import { decodePeer } from "../../../../core/server/data-loss/peers.ts";
 import { WAITS } from "../../../../core/server/data-loss/waits.ts";
 import { Ensemble, OBSERVER } from "./model.ts";
 import { EARLY, LATE, VOLUMES } from "./volumes.ts";
@@ -96,7 +97,7 @@ class Trial {
     } else if (this.ensemble.rules.has("lossAccepted") && this.combination.recoverFromBestCopy) {
       // The setting is the operator's standing order to go on from the best copy of one history.
       const readable = this.ensemble.running.filter(
-        (one) => one.id !== OBSERVER && !one.situation.isApart(leader.notification),
+        (one) => one.id !== OBSERVER && !one.situation.isForeign(decodePeer(leader.id, leader.notification)),
       );
       const best = Math.max(...readable.map(({ disk }) => disk.writes.at(-1)?.zxid ?? 0));
       if ((leader.disk.writes.at(-1)?.zxid ?? 0) < best)

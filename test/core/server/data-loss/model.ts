@@ -12,10 +12,12 @@ import { answerRequest } from "../../../../core/server/data-loss/acceptance.ts";
 import { LostPromises } from "../../../../core/server/data-loss/lost-promises.ts";
 import { expectationOf, outcomeOf } from "../../../../core/server/data-loss/outcome.ts";
 import { refusesLeaderOf, reportOf, votingZxid } from "../../../../core/server/data-loss/own-report.ts";
-import { hasAdopted, INTACT, stateAtStart } from "../../../../core/server/data-loss/own-state.ts";
+import { INTACT, stateAtStart } from "../../../../core/server/data-loss/own-state.ts";
 import { screen } from "../../../../core/server/data-loss/screening.ts";
+import { decodeHistory } from "../../../../core/server/data-loss/own-data.ts";
+import { decodePeer } from "../../../../core/server/data-loss/peers.ts";
 import { Situation } from "../../../../core/server/data-loss/situation.ts";
-import { decide, stateAfter } from "../../../../core/server/data-loss/table.ts";
+import { decideOnCheck, decideOnMessage, stateAfter } from "../../../../core/server/data-loss/table.ts";
 import { describeWait } from "../../../../core/server/data-loss/wait-messages.ts";
 import { originOf } from "../../../../core/storage/identity.ts";
 import { membersOf } from "../member-bench.ts";
@@ -36,10 +38,10 @@ class Server {
   }
 
   start(): void {
-    const { damage, isOther } = this.disk;
+    const { damage, isGivenUp } = this.disk;
     Object.assign(this, { isRunning: true, isServing: false, hasServed: false, now: 0, heard: new Map() });
     this.promises = Object.assign(new LostPromises(VIEWS[this.id]), { settledAt: 1 });
-    this.state = { ...INTACT, damage: damage ?? (isOther ? "given up" : undefined) };
+    this.state = { ...INTACT, damage: damage ?? (isGivenUp ? "given up" : undefined) };
     if (this.server === undefined) this.state = stateAtStart(this.member);
   }
 
@@ -51,21 +53,18 @@ class Server {
   }
 
   get member() {
-    const { accepted, current, last, surviving, spans, joined, isOther, openChoice, seededEpoch } = this.disk;
+    const { accepted, current, last, surviving, spans, joined, isGivenUp, openChoice, seededEpoch } = this.disk;
     const { origin, hasServed, state, recoverFromBestCopy } = this;
-    const data = {
+    const history = decodeHistory({ currentEpoch: current, seededEpoch, lastZxid: last, surviving });
+    const data = Object.assign(history, {
       acceptedEpoch: accepted,
-      currentEpoch: current,
-      lastZxid: last,
-      surviving,
       origin,
       spans,
       joined,
-      isOther,
+      isGivenUp,
       openChoice,
-      seededEpoch,
       hasServed,
-    };
+    });
     const activity = this.isServing ? "serving" : "electing";
     return { view: VIEWS[this.id], recoverFromBestCopy, dbAutocreate: true, bugs: NO_BUGS, activity, data, state };
   }
@@ -97,7 +96,7 @@ class Server {
   /** What `vivarium status` prints. */
   get waiting() {
     const { situation } = this;
-    const wait = this.server === undefined ? decide(situation).wait : undefined;
+    const wait = this.server === undefined ? decideOnCheck(situation).wait : undefined;
     return wait && { wait, ...describeWait(wait, situation, { dataDir: "data" }) };
   }
 }
@@ -140,9 +139,9 @@ export class Ensemble {
   /** `vivarium data accept-loss`. Returns why it is refused. */
   command(server: Server, named): string | undefined {
     const { situation } = server;
-    const copy = answerRequest(situation, decide(situation).wait, named);
+    const copy = answerRequest(situation, decideOnCheck(situation).wait, named);
     if (typeof copy === "string") return copy;
-    const expected = expectationOf(situation, decide(situation).wait, copy);
+    const expected = expectationOf(situation, decideOnCheck(situation).wait, copy);
     server.state = { ...server.state, command: { copy, until: Infinity } };
     this.settle();
     this.outcome = outcomeOf(server.situation, expected);
@@ -162,10 +161,11 @@ export class Ensemble {
     for (let round = 0; round < ROUNDS_MAX; round++) {
       this.#hasChanged = false;
       for (const sender of this.running) {
-        const n = sender.notification;
-        for (const receiver of this.running) if (receiver !== sender) this.#deliver(sender, receiver, n);
+        const peer = decodePeer(sender.id, sender.notification);
+        for (const receiver of this.running) if (receiver !== sender) this.#deliver(peer, receiver);
       }
-      for (const server of this.running) if (server.server === undefined) this.#act(server, decide(server.situation));
+      for (const server of this.running)
+        if (server.server === undefined) this.#act(server, decideOnCheck(server.situation));
       if (this.#hasChanged) continue;
       if (this.leader === undefined) this.#elect();
       else this.#admit();
@@ -185,31 +185,32 @@ export class Ensemble {
     this.#beginElection();
   }
 
-  #deliver({ id }: Server, receiver: Server, n): void {
-    const heard = { id, n, isConnected: true, screened: "counts" };
+  #deliver(peer, receiver: Server): void {
+    const { id, role, vote } = peer;
+    const heard = { peer, isConnected: true, screened: "counts" };
     this.#hasChanged ||= !receiver.heard.has(id);
     receiver.heard.set(id, heard);
-    if (receiver.server === undefined) heard.screened = this.#screen(receiver, { from: id, n });
-    const isVote = heard.screened === "counts" && n.state === PeerState.looking && id !== OBSERVER && n.zxid >= 0;
-    if (!isVote || receiver.isServing || receiver.vote.zxid < 0 || !isBetter(n, receiver.vote)) return;
-    receiver.vote = n;
+    if (receiver.server === undefined) heard.screened = this.#screen(receiver, peer);
+    const isVote = heard.screened === "counts" && role === "looking" && id !== OBSERVER && !peer.abstains;
+    if (!isVote || receiver.isServing || receiver.vote.zxid < 0 || !isBetter(vote, receiver.vote)) return;
+    receiver.vote = vote;
     this.#hasChanged = true;
   }
 
   /** As `Rejoin.screen`. */
-  #screen(server: Server, message) {
+  #screen(server: Server, peer) {
     const { disk, promises } = server;
     let s = server.situation;
-    const news = s.isApart(message.n) ? [] : (message.n.report?.joined ?? []).filter((id) => !disk.joined.includes(id));
+    const news = s.isForeign(peer) ? [] : (peer.joined ?? []).filter((id) => !disk.joined.includes(id));
     if (news.length > 0) [disk.joined, this.#hasChanged, s] = [[...disk.joined, ...news], true, undefined];
-    promises.onHeard(server.now, message.from, message.n);
-    while (this.#act(server, decide((s ??= server.situation), message))) s = undefined;
+    promises.onHeard(server.now, peer);
+    while (this.#act(server, decideOnMessage((s ??= server.situation), peer))) s = undefined;
     if (server.state.step === "asking" && (promises.areCovered || promises.epoch > disk.accepted)) {
       disk.accepted = Math.max(disk.accepted, promises.epoch);
       if (promises.areCovered) server.state = { ...server.state, step: "ready" };
       this.#beginElection();
     }
-    return screen(s, message);
+    return screen(s, peer);
   }
 
   /** As `Rejoin.act`, with its writes. */
@@ -219,8 +220,8 @@ export class Ensemble {
     const { disk } = server;
     const change = { step: "ready" };
     if (action.does === "giveUp") {
-      Object.assign(disk, { isOther: true, openChoice: undefined });
-      if (!hasAdopted(server.member.data)) change.step = "asking";
+      Object.assign(disk, { isGivenUp: true, openChoice: undefined });
+      if (!server.member.data.hasAdopted) change.step = "asking";
     } else if (action.does === "awaitChoice") disk.openChoice = action.choice;
     else if (action.does === "needRepair") {
       if (!action.isSeeded) disk.damage = action.damage;
@@ -244,7 +245,7 @@ export class Ensemble {
   }
 
   #salvage(disk, last: number): void {
-    Object.assign(disk, { last, current: Math.max(1, disk.current, epochOf(last)), isOther: false });
+    Object.assign(disk, { last, current: Math.max(1, disk.current, epochOf(last)), isGivenUp: false });
     disk.damage = disk.openChoice = disk.seededEpoch = undefined;
     if (last === 0) Object.assign(disk, { identity: undefined, spans: [] });
   }
@@ -311,7 +312,7 @@ export class Ensemble {
       (one) => (one.isServing || one === server || one === leader) && one.id !== OBSERVER,
     );
     const joined = [...new Set([...server.disk.joined, ...serving.map(({ id }) => id)])];
-    server.disk = { accepted: epoch, current: epoch, identity, last, writes, spans, joined, isOther: false };
+    server.disk = { accepted: epoch, current: epoch, identity, last, writes, spans, joined, isGivenUp: false };
     if (server.server !== undefined) server.disk.identity = undefined;
     if (server.server === "Apache") server.disk.spans = [];
     server.state = { ...INTACT, startedEmpty: server.state.startedEmpty };

@@ -26,6 +26,6 @@ test.each([
   ["a returned member's data, not an empty tree", EMPTY, [COMMON, span(9, 1002, z(1, 5))], false],
   ["a seeded voter's data, not an empty tree", EMPTY, [span(9, 1002, z(1, 5))], false],
 ])("the outcome if the member serves %s", (_, expected, spans, isDone) => {
-  const outcome = outcomeOf({ isServing: true, apart: [], member: { data: { spans } } }, expected);
+  const outcome = outcomeOf({ isServing: true, contestedCopies: [], member: { data: { spans } } }, expected);
   expect(outcome).toBe(isDone ? "done" : "not done: the member serves other data than that copy");
 });

@@ -5,6 +5,8 @@ import { QuorumConfig } from "../../../../core/quorum/config.ts";
 import { QuorumView } from "../../../../core/quorum/view.ts";
 import { reportOf } from "../../../../core/server/data-loss/own-report.ts";
 import { INTACT } from "../../../../core/server/data-loss/own-state.ts";
+import { decodeHistory } from "../../../../core/server/data-loss/own-data.ts";
+import { decodePeer } from "../../../../core/server/data-loss/peers.ts";
 import { Situation } from "../../../../core/server/data-loss/situation.ts";
 import { AHEAD, damaged, following, intact, LAST, leading, membersOf, NO_DATA, OURS } from "../member-bench.ts";
 
@@ -16,7 +18,7 @@ const DATA = {
   origin: OURS,
   spans: SPANS,
   joined: [1, 2, 3],
-  isOther: false,
+  isGivenUp: false,
 };
 export const EMPTY = { acceptedEpoch: 0, currentEpoch: 0, lastZxid: 0, origin: NO_DATA, spans: [], startedEmpty: true };
 export const LOST = { ...EMPTY, damage: "lost" };
@@ -50,20 +52,22 @@ export function situation({ ids = "1 2 3", proposed, activity = "electing", ...o
     bugs: NO_BUGS,
     dbAutocreate: true,
     activity,
-    data: { ...DATA, ...own },
+    data: { ...DATA, ...own, ...decodeHistory({ ...DATA, ...own }) },
     state: { ...INTACT, ...own },
   };
   const heard = others.flatMap((said, i) => {
     if (said === undefined) return [];
     const { lastZxid, currentEpoch, hasReport = true } = said;
-    const standing = said.isOf010 ? undefined : { acceptsLossAfter: -1, servedSpanId: 0, isOther: false, ...said };
+    const standing = said.isOf010
+      ? undefined
+      : { acceptsLossAfter: -1, servedSpanId: 0, isOther: said.isGivenUp === true, ...said };
     const report = hasReport ? { acceptedEpoch: currentEpoch, joined: [1, 2, 3], ...said, standing } : undefined;
     const n = { state: 0, leader: i + 2, zxid: lastZxid, peerEpoch: currentEpoch, config: "", ...said, report };
-    return [{ id: i + 2, n, isConnected: true }];
+    return [{ peer: decodePeer(i + 2, n), isConnected: true }];
   });
   return new Situation(member, heard, false);
 }
-export const lastMessage = ({ heard }: Situation) => ({ from: heard.at(-1).id, n: heard.at(-1).n });
+export const lastMessage = ({ peers }: Situation) => peers.at(-1);
 /** What a member with `own` says of itself. */
 export function saidBy(own) {
   const { standing, ...report } = reportOf(situation(own, []).member);

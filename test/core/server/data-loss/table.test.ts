@@ -4,7 +4,7 @@ import { packZxid as z } from "../../../../core/base/zxid.ts";
 import { refusesLeaderOf } from "../../../../core/server/data-loss/own-report.ts";
 import { screen } from "../../../../core/server/data-loss/screening.ts";
 import { Situation } from "../../../../core/server/data-loss/situation.ts";
-import { decide, stateAfter } from "../../../../core/server/data-loss/table.ts";
+import { decideOnCheck, decideOnMessage, stateAfter } from "../../../../core/server/data-loss/table.ts";
 import { AHEAD, damaged, EMPTIED, intact, LAST, leading, NEW, NO_DATA, OURS } from "../member-bench.ts";
 import {
   SPANS,
@@ -81,7 +81,7 @@ test.each([
   [undefined, "the seeded voter leads during a write", { ...HELD, step: "writing" }, [intact(z(5, 1), WINNER)]],
   ["seededAhead", "a voter is seeded ahead", {}, [SEEDED, intact(LAST)]],
   ["seededAhead", "a voter is seeded ahead in the quorum's epoch", {}, [{ ...SEEDED, lastZxid: AHEAD }, intact(LAST)]],
-  [undefined, "the seeded voter has given its data up", {}, [{ ...SEEDED, isOther: true }, intact(LAST)]],
+  [undefined, "the seeded voter has given its data up", {}, [{ ...SEEDED, isGivenUp: true }, intact(LAST)]],
   [undefined, "another voter has the seeded txns", {}, [{ ...SEEDED, lastZxid: AHEAD }, intact(AHEAD)]],
   [undefined, "0.1.0 may have the seeded txns", {}, [{ ...SEEDED, lastZxid: AHEAD }, intact(LAST, { isOf010: true })]],
   [
@@ -152,7 +152,7 @@ test.each([
   [
     undefined,
     "it has given way to the seeded voter",
-    { isOther: true, damage: "given up" },
+    { isGivenUp: true, damage: "given up" },
     [SEED_CHOSEN, intact(LAST)],
   ],
   [undefined, "it serves, and a seeded voter is chosen", { activity: "serving" }, [SEED_CHOSEN, intact(LAST)]],
@@ -164,7 +164,7 @@ test.each([
   ],
 ])("after a message the row %s applies if %s", (rule, _, own, others) => {
   const s = situation(own, others);
-  expect(decide(s, lastMessage(s)).rule).toBe(rule);
+  expect(decideOnMessage(s, lastMessage(s)).rule).toBe(rule);
 });
 
 const ASKS = { ...EMPTIED, ...command(AHEAD, NO_DATA, 0xa) };
@@ -218,12 +218,12 @@ test.each([
     [intact(LAST, command(LAST, OURS, 0xa))],
   ],
 ])("at a check the action is %s if %s", (does, _, own, others) => {
-  expect(decide(situation(own, others)).action?.does).toBe(does);
+  expect(decideOnCheck(situation(own, others)).action?.does).toBe(does);
 });
 
 test("the epoch after a loss is far above the member's own too", () => {
   const own = { damage: "bit", currentEpoch: 4000, acceptedEpoch: 4000 };
-  expect(decide(situation(own, [intact(AHEAD), ASKS])).action.epoch).toBe(5000);
+  expect(decideOnCheck(situation(own, [intact(AHEAD), ASKS])).action.epoch).toBe(5000);
 });
 
 test.each([
@@ -234,7 +234,7 @@ test.each([
 ])("a listed member with %s records a loss, unless it has seeded data", (_, own, step) => {
   const s = situation(own, [intact(LAST, { ensemble: { ...OURS, since: 0 } })]);
   const damage = expect.stringContaining(step === "asking" ? "has been replaced" : "is lost");
-  expect(stateAfter(s.member.state, decide(s, lastMessage(s)).action)).toMatchObject({ step, damage });
+  expect(stateAfter(s.member.state, decideOnMessage(s, lastMessage(s)).action)).toMatchObject({ step, damage });
 });
 
 const UNLISTED = { joined: [] };
@@ -290,7 +290,7 @@ test.each([
 test.each([
   ["with data", {}, true],
   ["without data", { origin: { ...OURS, hasData: false } }, false],
-  ["that has given its data up", { isOther: true, damage: "given up" }, false],
+  ["that has given its data up", { isGivenUp: true, damage: "given up" }, false],
   ["that votes for the best copy", { ...PROXY, damage: "bit" }, false],
 ])(
   "the leader of an ensemble that began empty is refused only until a choice is made: by a member %s",
@@ -312,14 +312,14 @@ test.each([
   ["no member that will follow", { ...OURS, beganEmpty: false }, THEIRS, []],
   ["no member without data", OURS, { ...THEIRS, hasData: false }, []],
 ])("a member that serves offers a choice for %s", (_, origin, ensemble, ids) => {
-  expect(situation({ activity: "serving", origin }, [intact(AHEAD, { ensemble })]).apart.map(({ id }) => id)).toEqual(
-    ids,
-  );
+  expect(
+    situation({ activity: "serving", origin }, [intact(AHEAD, { ensemble })]).contestedCopies.map(({ id }) => id),
+  ).toEqual(ids);
 });
 
 test.each([
-  { isOther: true },
-  { isOther: true, damage: "given up", ...HELD },
+  { isGivenUp: true },
+  { isGivenUp: true, damage: "given up", ...HELD },
   { step: "asking" },
   { step: "finishing", damage: "bit" },
   { hold: "members" },
@@ -339,6 +339,6 @@ test.each([
   "recoverFromBestCopy, beside an intact voter and an unlisted one that %s",
   (_, survivor, settings, isSettled, rule) => {
     const { member, heard } = situation({ ...LOST, joined: [] }, [intact(AHEAD, survivor), ABSTAINS]);
-    expect(decide(new Situation({ ...member, ...settings }, heard, isSettled)).rule).toBe(rule);
+    expect(decideOnCheck(new Situation({ ...member, ...settings }, heard, isSettled)).rule).toBe(rule);
   },
 );

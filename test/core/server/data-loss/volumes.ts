@@ -10,7 +10,7 @@ const SPANS = [
   { from: z(3, 0), after: EARLY.zxid, id: 0x13 },
 ];
 
-const EMPTY = { accepted: 0, current: 0, last: 0, writes: [], spans: [], joined: [], isOther: false };
+const EMPTY = { accepted: 0, current: 0, last: 0, writes: [], spans: [], joined: [], isGivenUp: false };
 const OWN = { ...EMPTY, identity: { id: 0xa, beganEmpty: true, since: 1000 }, joined: [1, 2, 3] };
 const CURRENT = { ...OWN, accepted: 3, current: 3, last: LATE.zxid, writes: [EARLY, LATE], spans: SPANS };
 const OLDER = { ...OWN, accepted: 1, current: 1, last: EARLY.zxid, writes: [EARLY], spans: SPANS.slice(0, 1) };

@@ -19,9 +19,16 @@ const NEW = { ...OLD, id: 0xb, since: 2000, spanIds: [2, 3] };
 const intact = (id: number, zxid: number, ensemble = OLD) => ({ id, isIntact: true, epoch: 1, zxid, ensemble });
 const emptied = (id: number) => ({ id, isIntact: false, epoch: 0, zxid: 0 });
 
-function adviceFor(facts: object, myId = 1) {
+function adviceFor({ voters = [], observers = [], contested = [], ...facts }, myId = 1) {
   const view = new QuorumView(myId, QuorumConfig.parse(text(z(1, 5))) as QuorumConfig);
-  const all = { view, voters: [], observers: [], apart: [], dataDir: "/data", ...facts };
+  const all = {
+    view,
+    voterCopies: voters,
+    observerCopies: observers,
+    contestedCopies: contested,
+    dataDir: "/data",
+    ...facts,
+  };
   const wait = waitOf(all);
   const advice = wait && describeWait(wait, all, all);
   if (advice) expect(advice.reason, "the manual quotes the reason").toContain(WAITS[wait].says);
@@ -31,7 +38,7 @@ function adviceFor(facts: object, myId = 1) {
 test.each([
   ["no voter in its zoo.cfg", { followed: 9 }],
   ["an older configuration", { leader: { config: text(z(1, 0)) } }],
-  ["an earlier epoch", { leader: { peerEpoch: 1 }, isAhead: true }],
+  ["an earlier epoch", { leader: { vote: { peerEpoch: 1 } }, isLeaderOutdated: true }],
 ])("beside a leader with %s, the warning comes before the advice to join it", (_, facts) => {
   expect(adviceFor(facts)!.reason).toMatch(/only copy.*compare them first.*Only if.*stop this server/);
 });
@@ -40,13 +47,13 @@ test.each([
   ["the best copy", [intact(1, z(1, 7)), emptied(2)], [], "vivarium data accept-loss /data --copy a:0x100000007"],
   [
     "no history that was given up",
-    [intact(1, z(1, 7)), { ...intact(2, z(1, 90), NEW), isIntact: false, isOther: true }],
+    [intact(1, z(1, 7)), { ...intact(2, z(1, 90), NEW), isIntact: false, isGivenUp: true }],
     [],
     "vivarium data accept-loss /data --copy a:0x100000007",
   ],
   [
     "none that was given up while a member is absent",
-    [emptied(1), { ...intact(2, z(1, 90), NEW), isIntact: false, isOther: true }],
+    [emptied(1), { ...intact(2, z(1, 90), NEW), isIntact: false, isGivenUp: true }],
     [],
     "vivarium serve zoo.cfg",
   ],
@@ -81,49 +88,54 @@ test("after a loss, an absent member is to start first only if it has its data",
 test("of two ensembles, no single command chooses one, even if the other has no data", () => {
   const [old, others] = [[intact(1, z(1, 7))], [intact(2, z(1, 90), NEW), intact(3, z(1, 90), NEW)]];
   const empty = others.map((copy) => ({ ...copy, ensemble: { ...NEW, hasData: false } }));
-  for (const advice of [adviceFor({ voters: old, apart: empty }), adviceFor({ voters: empty, apart: old }, 2)])
+  for (const advice of [adviceFor({ voters: old, contested: empty }), adviceFor({ voters: empty, contested: old }, 2)])
     expect(advice).toMatchObject({ kind: "ensemble", command: "vivarium data verify /data" });
-  for (const advice of [adviceFor({ voters: old, apart: others }), adviceFor({ voters: others, apart: old }, 2)]) {
+  for (const advice of [
+    adviceFor({ voters: old, contested: others }),
+    adviceFor({ voters: others, contested: old }, 2),
+  ]) {
     expect(advice!.command).toBe("vivarium data verify /data");
     expect(advice!.reason).toMatch(/no answer from server 4.*--copy a:0x100000007".*--copy b:0x10000005a"/);
   }
-  expect(adviceFor({ voters: [{ ...emptied(1), ensemble: OLD }], apart: others })!.reason).not.toContain("--copy a:");
-  expect(adviceFor({ voters: empty, apart: [intact(4, z(1, 7))] }, 2)!.reason).toMatch(
+  expect(adviceFor({ voters: [{ ...emptied(1), ensemble: OLD }], contested: others })!.reason).not.toContain(
+    "--copy a:",
+  );
+  expect(adviceFor({ voters: empty, contested: [intact(4, z(1, 7))] }, 2)!.reason).toMatch(
     `server 4, follow ${cite("offlineRestore")}`,
   );
 });
 
 const [ONE, FORK] = [intact(1, z(1, 7)), { ...OLD, id: 9, spanIds: [9], isFork: true }];
-const GIVEN_UP = { ...intact(2, z(1, 90), NEW), isIntact: false, isOther: true };
+const GIVEN_UP = { ...intact(2, z(1, 90), NEW), isIntact: false, isGivenUp: true };
 test.each([
   [
     "a fork",
-    { voters: [ONE], apart: [intact(2, z(2, 1), FORK)] },
+    { voters: [ONE], contested: [intact(2, z(2, 1), FORK)] },
     /^data that has diverged.*Server 2 has data up to 0x200000001\. Server 1 has data up to 0x100000007\./,
   ],
   [
     "a fork that is younger than its other side",
-    { voters: [ONE], apart: [intact(2, z(2, 1), { ...FORK, since: 3000 })] },
+    { voters: [ONE], contested: [intact(2, z(2, 1), { ...FORK, since: 3000 })] },
     /^data that has diverged.*Server 1 has data up to 0x100000007, in an ensemble that began empty.*0x200000001\./,
   ],
   [
     "a side that began with a backup",
-    { voters: [ONE], apart: [intact(2, z(1, 9), { ...NEW, beganEmpty: false })] },
+    { voters: [ONE], contested: [intact(2, z(1, 9), { ...NEW, beganEmpty: false })] },
     /began empty.*Server 2 has data up to 0x100000009\./,
   ],
   [
     "a side that began empty at the same time",
-    { voters: [ONE], apart: [intact(2, z(1, 9), { ...NEW, since: OLD.since })] },
+    { voters: [ONE], contested: [intact(2, z(1, 9), { ...NEW, since: OLD.since })] },
     /began empty.*began empty/,
   ],
   [
     "a side that has had only sessions",
-    { voters: [ONE], apart: [intact(2, z(1, 9), { ...NEW, hasData: false })] },
+    { voters: [ONE], contested: [intact(2, z(1, 9), { ...NEW, hasData: false })] },
     /Server 2 has no data/,
   ],
   [
     "another ensemble, while it serves",
-    { isServing: true, voters: [ONE], apart: [intact(2, z(1, 9), NEW)] },
+    { isServing: true, voters: [ONE], contested: [intact(2, z(1, 9), NEW)] },
     /Start all members before you choose/,
   ],
   ["voters that it has not heard since it began to serve", { isServing: true, voters: [ONE] }, /^$/],
@@ -141,17 +153,17 @@ test.each([
   ],
   [
     "a damaged side",
-    { voters: [{ ...ONE, isIntact: false }], apart: [intact(2, z(1, 9), NEW)] },
+    { voters: [{ ...ONE, isIntact: false }], contested: [intact(2, z(1, 9), NEW)] },
     /^another ensemble's.*1 has damaged data, readable.*began empty.*2 has data up to/,
   ],
   [
     "an unreadable side",
-    { voters: [{ ...emptied(1), ensemble: OLD }], apart: [intact(2, z(1, 9), NEW)] },
+    { voters: [{ ...emptied(1), ensemble: OLD }], contested: [intact(2, z(1, 9), NEW)] },
     /Server 2 has data.*Server 1 has unreadable data/,
   ],
   [
     "an empty side",
-    { voters: [ONE], apart: [intact(2, 0, { ...NEW, hasData: false })] },
+    { voters: [ONE], contested: [intact(2, 0, { ...NEW, hasData: false })] },
     /Server 2 has no data.*--copy b:0x0/,
   ],
   [
