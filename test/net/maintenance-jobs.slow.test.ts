@@ -125,6 +125,18 @@ posix.each(JOBS)("on three members under writes, $name costs $costs", async ({ c
   await expectAfterKill();
 });
 
+posix("a single server silently writes its oldest mark again after a cleaner of superseded files", async () => {
+  const { site, zk } = await withNodes(1, "snapCount=10");
+  while (snapshotsOf(site).length < 4) await zk.setData("/", "");
+  site.log = "";
+  for (const name of ["snapshot.0", "log.1", "newestLog.1"]) remove(site.path(`data/version-2/${name}`));
+  await eventually(() => expect(fs.existsSync(site.path("data/version-2/reached.1"))).toBe(true));
+  await zk.create("/later");
+  expect(await site.word("mntr")).toContain("zk_lost_files_count\t0\n");
+  expect(errorsOf(site)).toEqual([]);
+  expect(site.log).not.toContain(COMPLETE);
+});
+
 test.each(["stat statfs readdir open", "stat"])(
   "a dataDir that stalls in %s holds one thread, and writes go on",
   async (calls) => {

@@ -62,7 +62,7 @@ export class Inspector {
       endsLog: (zxid) => !lacksMarkedLog(others) && (this.#server.log()?.endsFile(zxid) ?? true),
     });
     this.#lookForRestore(io.cx, others, found);
-    for (const change of [...found.losses, ...found.conflicts]) this.report(io.cx, change);
+    if (!found.isRoutine) for (const change of [...found.losses, ...found.conflicts]) this.report(io.cx, change);
     return { ...outcome, ...found };
   }
 

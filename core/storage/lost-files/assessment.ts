@@ -41,6 +41,8 @@ export interface Assessment {
   readonly conflicts: readonly Change[];
   /** Other files that no restart reads, such as an old snapshot that was compressed. Beside a loss they can be conflicts. */
   readonly suspects: readonly Change[];
+  /** Only a single server's oldest mark is lost, as after every cleaner that goes by age. That is no cause for an alarm. */
+  readonly isRoutine: boolean;
 }
 
 export function assess({ files, directories }: Inspection, needs: Needs): Assessment {
@@ -69,7 +71,15 @@ export function assess({ files, directories }: Inspection, needs: Needs): Assess
     const isUnrelated = isHistoryFile(name) ? isSmallFile : isHostFile;
     return !needs.isFamiliar(name) && (conflicts.length > 0 || !losses.every((loss) => isUnrelated(loss.name)));
   };
-  return { losses, conflicts: [...conflicts, ...suspects.filter(forbidsRepair)], suspects };
+  const obstacles = [...conflicts, ...suspects.filter(forbidsRepair)];
+  const isRoutine = obstacles.length === 0 && losses.length > 0 && losses.every((loss) => isOldMarkRemoved(loss, own));
+  return { losses, conflicts: obstacles, suspects, isRoutine };
+}
+
+function isOldMarkRemoved({ name, state }: Change, own: readonly InspectedFile[]): boolean {
+  const marks = marksIn(entriesFor(own));
+  const mark = marks.find(({ file }) => file === name);
+  return state === "removed" && mark !== undefined && marks.some(({ zxid }) => zxid > mark.zxid);
 }
 
 /** Whether a write has failed for a cause that the next check repairs. A halt would discard the copy in memory. */

@@ -20,7 +20,8 @@ function verdictOn(listing, needs = {}) {
     isFamiliar: () => false,
     ...needs,
   };
-  const { losses, conflicts } = assess({ kind: "inspected", files, directories: [] }, all);
+  const { losses, conflicts, isRoutine } = assess({ kind: "inspected", files, directories: [] }, all);
+  if (isRoutine) return "routine";
   return conflicts.length > 0 ? "conflict" : losses.length > 0 ? "loss" : "harmless";
 }
 
@@ -34,6 +35,12 @@ test.each([
   ["-snapshot.0 log.1 snapshot.5", "loss", { skipped: [fileOf("snapshot.5")] }],
   ["snapshot.5 log.6 -reached.5 newestLog.6", "harmless"],
   ["snapshot.5 log.6 reached.5 ~newestLog.6", "loss"],
+  ["-snapshot.0 -log.1 -newestLog.1 snapshot.5 log.6 newestLog.6", "routine", { isMember: false }],
+  ["-reached.1 -reached.5 snapshot.5 log.6 newestLog.6", "routine", { isMember: false }],
+  ["-reached.1 snapshot.5 -log.6 newestLog.6", "loss", { isMember: false }],
+  ["-reached.1 snapshot.5 log.6 -newestLog.6", "loss", { isMember: false }],
+  ["snapshot.0 log.1 -newestLog.1", "loss", { isMember: false }],
+  ["-reached.1 ~snapshot.5 log.6 newestLog.6", "conflict", { isMember: false }],
   ["snapshot.5 -lineage", "loss"],
   ["snapshot.5 -lineage -acceptedEpoch", "harmless", { isMember: false }],
   ["snapshot.5 ~currentEpoch", "conflict"],
