@@ -254,6 +254,8 @@ export interface ServerDescription {
   readonly fileDescriptors?: () => readonly [open: number, max: number] | undefined;
   /** The size of the files that recoveries have kept, as last measured. */
   readonly keptBytes?: () => number | undefined;
+  /** The part of that size that is in the directories `set-aside.TIME`. */
+  readonly setAsideBytes?: () => number | undefined;
   /** The volumes of dataDir and dataLogDir, as last measured. */
   readonly volumes?: () =>
     Readonly<Record<"snapshot" | "log", { readonly free: number; readonly size: number }>> | undefined;

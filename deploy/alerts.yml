@@ -35,8 +35,11 @@ groups:
           summary: Clients may be using an empty tree while a member has the data; see vivarium status
           runbook: docs/runbooks/two-ensembles.md
       - alert: ZooKeeperRepair
-        # A repair begins at a start, so the counter never shows an increase.
-        expr: repairs_started{job="zookeeper"} > 0 unless repairs_started offset 1h > 0
+        # A repair at a start shows no increase. The count of the event loop's samples shows that start.
+        expr: >
+          increase(repairs_started{job="zookeeper"}[1h]) > 0
+          or (repairs_started{job="zookeeper"} > 0 unless last_over_time(repairs_started[1d] offset 1h))
+          or (repairs_started{job="zookeeper"} > 0 and resets(event_loop_lag_ms_count[1h]) > 0)
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has lost data, and needs or has had a repair"
@@ -52,7 +55,7 @@ groups:
         # A loss before the first scrape shows no increase.
         expr: >
           increase(lost_files_count{job="zookeeper"}[1h]) > 0
-          or (lost_files_count{job="zookeeper"} > 0 unless lost_files_count offset 1h)
+          or (lost_files_count{job="zookeeper"} > 0 unless last_over_time(lost_files_count[1d] offset 1h))
         labels: { severity: warning }
         annotations:
           summary: "Another process has changed files that {{ $labels.instance }} needs for a restart"
@@ -65,7 +68,7 @@ groups:
           summary: "{{ $labels.instance }} takes no writes, and may have data only in its memory; do not restart it yet"
           runbook: docs/runbooks/removed-files.md
       - alert: ZooKeeperHistorySetAside
-        expr: histories_set_aside{job="zookeeper"} > 0
+        expr: histories_set_aside{job="zookeeper"} > 0 unless set_aside_files_bytes == 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} had data that the ensemble lacks; see vivarium data kept"
@@ -92,7 +95,10 @@ groups:
           summary: "fsync takes {{ $value }} ms on {{ $labels.instance }}"
           runbook: docs/runbooks/slow-requests.md
       - alert: ZooKeeperDigestMismatch
-        expr: digest_mismatches_count{job="zookeeper"} > 0
+        # While the trees differ, every transaction counts.
+        expr: >
+          increase(digest_mismatches_count{job="zookeeper"}[1h]) > 0
+          or (digest_mismatches_count{job="zookeeper"} > 0 unless last_over_time(digest_mismatches_count[1d] offset 1h))
         labels: { severity: critical }
         annotations:
           summary: "The tree of {{ $labels.instance }} differs from the leader's"

@@ -6,7 +6,7 @@ import type { ServerDescription } from "../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../core/config.ts";
 import { BUILD_STAMP } from "./build-stamp.ts";
 import type { BuildStamp } from "./build-stamp.ts";
-import { keptBytesGauge } from "./data/kept.ts";
+import { keptGauges } from "./data/kept.ts";
 import { isSameDirectory } from "./directories.ts";
 import { volumesGauge } from "./free-space.ts";
 import { fileDescriptors } from "./host/file-descriptors.ts";
@@ -20,7 +20,6 @@ export function describeServer(
   const version = versionLine();
   const hasTwoDirectories = (): boolean =>
     !isSameDirectory(path.join(given.dataDir, "version-2"), path.join(given.dataLogDir, "version-2"));
-  const keptBytes = keptBytesGauge(given.dataDir, given.dataLogDir);
   const volumes = volumesGauge(given.dataDir, given.dataLogDir);
   return {
     ...given,
@@ -28,7 +27,7 @@ export function describeServer(
     environment: environment(version),
     fileDescriptors,
     hasTwoDirectories,
-    keptBytes,
+    ...keptGauges(given.dataDir, given.dataLogDir),
     volumes,
     memory: memoryGauge(),
     heap: heapUse,

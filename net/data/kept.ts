@@ -47,10 +47,19 @@ export async function findKept(dataDir: string, dataLogDir: string): Promise<Kep
   return [...found.values()];
 }
 
-export function keptBytesGauge(dataDir: string, dataLogDir: string): () => number | undefined {
-  return backgroundGauge(MEASURE_INTERVAL_MS, async () =>
-    (await findKept(dataDir, dataLogDir)).reduce((sum, one) => sum + one.bytes, 0),
-  );
+export function keptGauges(
+  dataDir: string,
+  dataLogDir: string,
+): Record<"keptBytes" | "setAsideBytes", () => number | undefined> {
+  const sets = backgroundGauge(MEASURE_INTERVAL_MS, () => findKept(dataDir, dataLogDir));
+  return {
+    keptBytes: () => bytesOf(sets()),
+    setAsideBytes: () => bytesOf(sets()?.filter(({ name }) => name.startsWith("set-aside."))),
+  };
+}
+
+function bytesOf(sets: readonly Kept[] | undefined): number | undefined {
+  return sets?.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 function unlessMissing(error: NodeJS.ErrnoException): undefined {

@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { parse } from "yaml";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { RESOURCES } from "../../core/server/monitoring/resources.ts";
 import { eventually, leaderFirst, PROMETHEUS, Site, startAll, threeSites } from "../net/site.ts";
@@ -27,11 +28,8 @@ function expectAlert(alert, cases, eval_time = "10m") {
   runRules(tests);
 }
 
-function runRules(tests) {
-  const file = new Site().write(
-    "test.yml",
-    JSON.stringify({ rule_files: [repositoryPath("deploy/alerts.yml")], tests }),
-  );
+function runRules(tests, rules = repositoryPath("deploy/alerts.yml")) {
+  const file = new Site().write("test.yml", JSON.stringify({ rule_files: [rules], tests }));
   const { status, stdout, stderr } = spawnSync("promtool", ["test", "rules", file], { encoding: "utf8" });
   expect(status, stdout + stderr).toBe(0);
 }
@@ -66,6 +64,80 @@ test("the first log on a new volume is no trend, but an hour of growth is", () =
   const free = (values) => ({ log_volume_free_bytes: values, log_volume_size_bytes: "1024+0x80" });
   expectAlert("ZooKeeperDiskLow", [[free("1000+0x2 936+0x10"), false]]);
   expectAlert("ZooKeeperDiskLow", [[free("1000-5x80"), true]], "70m");
+});
+
+/**
+ * For each alert, its metrics before the trouble, during it, and after its runbook. A counter is given by its increase per
+ * minute, because only a restart would lower it. `_` is no value, and a string is a whole series in promtool's notation.
+ */
+const COURSES = {
+  QuorumLost: { leader_uptime: [1, "_", 1] },
+  FollowerMissing: { synced_followers: [2, 1, 2], quorum_size: [3, 3, 3] },
+  MemberWaits: { waiting: [0, 1, 0] },
+  TwoEnsembles: { two_ensembles: [0, 1, 0] },
+  Repair: { repairs_started: [0, 1, 0] },
+  RepairUnfinished: { repairs_started: [0, 1, 0], repairs_finished: "0+0x139 70+0x140" },
+  FilesLost: { lost_files_count: [0, 1, 0] },
+  FilesIncomplete: { files_incomplete: [0, 1, 0] },
+  // The kept files of an ordinary failover stay.
+  HistorySetAside: { histories_set_aside: [0, 1, 0], set_aside_files_bytes: [0, 9, 0], kept_files_bytes: [1, 10, 1] },
+  FilesKept: { kept_files_bytes: "0+0x129 9+0x150" },
+  KeptFilesLarge: { kept_files_bytes: [0, 2 ** 31, 9] },
+  SlowFsync: { fsynctime: [1, 200, 1] },
+  // These are a follower's, whose leader had the wrong tree and was replaced.
+  DigestMismatch: { digest_mismatches_count: [0, 1, 0] },
+  SequenceCounterHigh: { sequence_counter_max: [0, 2 ** 30, 0] },
+  ServerDown: { up: [1, 0, 1] },
+  DiskLow: { log_volume_free_bytes: "1000+0x69 1000-10x69 300+0x140", log_volume_size_bytes: [1024, 1024, 1024] },
+  DiskFull: { log_volume_free_bytes: [2 ** 30, 0, 2 ** 30], disk_full_count: [0, 1, 0] },
+  MemoryLow: { memory_used_bytes: [1, 8, 8], tree_copy_bytes: [1, 1, 1], memory_limit_bytes: [10, 10, 20] },
+  HeapLow: { heap_used_bytes: [1, 7, 1], heap_limit_bytes: [10, 10, 10] },
+  DescriptorsLow: { open_file_descriptor_count: [1, 7, 1], max_file_descriptor_count: [10, 10, 10] },
+  CertificateExpires: { certificates_expiring: [0, 1, 0] },
+  EpochHigh: { epochs_left: [2 ** 21, 9, 2 ** 21] },
+};
+
+/** The trouble lasts from minute 70 to minute 139. The scrape of minute 205 fails. */
+function seriesOf(name, course) {
+  const series = `${name}{job="zookeeper",instance="zk1"${name === "fsynctime" ? ',quantile="0.99"' : ""}}`;
+  if (typeof course === "string") return { series, values: course };
+  const isCounter = METRICS.some((metric) => metric.name === name && metric.type === "counter");
+  const minutes = [...course, course.at(-1)].flatMap((value) => Array(70).fill(value));
+  let total = 0;
+  const values = isCounter ? minutes.map((increase) => (total += increase)) : minutes;
+  return { series, values: values.with(205, "stale").join(" ") };
+}
+
+const ALERTS = parse(readFileSync(repositoryPath("deploy/alerts.yml"), "utf8")).groups.flatMap(({ rules }) => rules);
+
+test.each(ALERTS)("$alert ends within an hour of its runbook, and does not return", (rule) => {
+  const { alert } = rule;
+  const metrics = COURSES[alert.replace("ZooKeeper", "")];
+  expect(metrics, "each alert has a row in COURSES").toBeDefined();
+  const hasFired = (range, eval_time, fires) => ({
+    expr: `group(count_over_time(ALERTS{alertname="${alert}",alertstate="firing"}[${range}]))`,
+    eval_time,
+    exp_samples: fires ? [{ labels: "{}", value: 1 }] : [],
+  });
+  const input_series = Object.entries(metrics).map(([name, course]) => seriesOf(name, course));
+  const promql_expr_test = [
+    hasFired("69m", "69m", false),
+    hasFired("1m", "139m", true),
+    hasFired("70m", "270m", false),
+  ];
+  const rules = new Site().write("rule.yml", JSON.stringify({ groups: [{ name: alert, rules: [rule] }] }));
+  runRules([{ interval: "1m", input_series, promql_expr_test }], rules);
+});
+
+test("an alert fires for what preceded the first scrape, and for a second start with a repair", () => {
+  expectAlert("ZooKeeperDigestMismatch", [[{ digest_mismatches_count: "1+0x10" }, true]]);
+  expectAlert("ZooKeeperRepair", [[{ repairs_started: "1+0x10" }, true]]);
+  const restarted = { repairs_started: "1+0x80", event_loop_lag_ms_count: "0+600x69 0+600x10" };
+  expectAlert("ZooKeeperRepair", [[restarted, true]], "80m");
+});
+
+test("the alert for a history that is set aside also fires for a release without the gauge of its size", () => {
+  expectAlert("ZooKeeperHistorySetAside", [[{ histories_set_aside: "1+0x10" }, true]]);
 });
 
 /** These describe the machine of the test, which may be short of space or busy. */

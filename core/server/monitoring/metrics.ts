@@ -171,6 +171,11 @@ export const METRICS: readonly Metric[] = [
   steadyGauge("kept_files_bytes", "size of the files that recoveries have kept (not in Apache)", ({ config }) =>
     config.description.keptBytes?.(),
   ),
+  steadyGauge(
+    "set_aside_files_bytes",
+    "size of the kept files in set-aside directories (not in Apache)",
+    ({ config }) => config.description.setAsideBytes?.(),
+  ),
   volumeGauge("snapshot", "free", "free space on the volume of dataDir"),
   volumeGauge("snapshot", "size", "size of the volume of dataDir"),
   volumeGauge("log", "free", "free space on the volume of dataLogDir"),

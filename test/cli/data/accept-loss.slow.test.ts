@@ -159,6 +159,7 @@ test("both sides of two ensembles say so, a command keeps the older, and data ke
   const { kept } = JSON.parse((await onSite(emptied, "data kept zoo.cfg --json")).output);
   expect(kept).toMatchObject([{ type: "set-aside", purged: "never", writes: 1 }]);
   await eventually(async () => expect(await emptied.word("mntr")).toContain(`zk_kept_files_bytes\t${kept[0].bytes}\n`));
+  expect(await emptied.word("mntr")).toContain(`zk_set_aside_files_bytes\t${kept[0].bytes}\n`);
   expect(await emptied.word("mntr")).toContain("zk_two_ensembles\t0\n");
 });
 
