@@ -31,7 +31,7 @@ export function stateOfLock(lock: string, pid: number, ownFd: number): "held" | 
   if (boot === "") return "unknown";
   const isSelf = pid === process.pid;
   const open = orUndefined(() => (isSelf ? openFilesOf("self", ownFd) : openFilesOf(pid)));
-  if (open?.some((file) => path.basename(file).startsWith(path.basename(lock))) === true) return "held";
+  if (open !== undefined && includesLock(open, lock)) return "held";
   const written = orUndefined(() => readBootId(lock));
   if (written === undefined) return "unknown";
   // A virtual machine that resumes from a saved state repeats even its boot id.
@@ -45,6 +45,16 @@ export function stateOfLock(lock: string, pid: number, ownFd: number): "held" | 
   // The server that wrote this marker had removed the older locks. An old marker proves nothing: recovery precedes it.
   if (orUndefined(() => readBootId(path.join(directory, BOOT_FILE))) === boot) return "held";
   return mtimeMs < earliestTimeOfBoot(pid, ownFd) - FILE_TIME_SLACK_MS ? "stale" : "unknown";
+}
+
+/** True if `ownFd` is known to be this process's only descriptor of `lock`. It does not touch the lock's volume. */
+export function isOnlyHolder(lock: string, ownFd: number): boolean {
+  const open = bootId() === "" ? undefined : orUndefined(() => openFilesOf("self", ownFd));
+  return open !== undefined && !includesLock(open, lock);
+}
+
+function includesLock(open: readonly string[], lock: string): boolean {
+  return open.some((file) => path.basename(file).startsWith(path.basename(lock)));
 }
 
 /** By the wall clock as it was at the start, or as it is now. */

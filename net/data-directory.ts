@@ -1,6 +1,7 @@
 /** Creates and locks a server's directories, so that two servers never share one. Java's FileTxnSnapLog has no lock. */
 import fs from "node:fs";
 import path from "node:path";
+import { promisify } from "node:util";
 import { printable } from "../core/base/printable.ts";
 import { EXTENDED_SERVER_ID_MAX } from "../core/session/tracker.ts";
 import { StorageError } from "../core/storage/disk-runner.ts";
@@ -10,13 +11,16 @@ import type { ServeConfig } from "./config/file.ts";
 import { runJobWriting } from "./data/writing-host.ts";
 import {
   claimDirectory,
+  claimDirectoryAgain,
   isPresent,
   isSameDirectory,
   makeDirectories,
   releaseDirectory,
+  releaseDirectoryLater,
   syncDirectory,
   unusableDirectory,
 } from "./directories.ts";
+import { syncDirectoryLater, unlessGone } from "./host/disk-calls.ts";
 import type { HostFile } from "./host/inventory.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 import { asStartError } from "./system-error.ts";
@@ -28,6 +32,8 @@ export interface DataDirectories {
   /** The locks, and a member's `myid`. */
   readonly files: readonly HostFile[];
   release(): void;
+  /** For a server that has run. Its dataDir may have stalled since, and the process may have other work. */
+  releaseLater(): Promise<void>;
 }
 
 /** A file in dataDir, while `vivarium backup seed` exchanges the server's files. */
@@ -41,6 +47,9 @@ export function openDirectories(config: ServeConfig): DataDirectories {
   const release = (): void => {
     for (const file of lockFiles.splice(0)) releaseDirectory(file);
   };
+  const releaseLater = async (): Promise<void> => {
+    for (const file of lockFiles.splice(0)) await releaseDirectoryLater(file);
+  };
   try {
     // Before `version-2` is created, which would be in the way of the previous one.
     checkSeedFinished(config);
@@ -51,9 +60,9 @@ export function openDirectories(config: ServeConfig): DataDirectories {
       files.push({
         volume: key === "dataDir" ? "data" : "log",
         name: () => path.basename(lockFiles[i] ?? ""),
-        write() {
-          releaseDirectory(lockFiles[i]!);
-          lockFiles[i] = claimDirectory(config[key], config.where(key), "stop that server");
+        async write() {
+          await releaseDirectoryLater(lockFiles[i]!);
+          lockFiles[i] = await claimDirectoryAgain(config[key], config.where(key));
         },
       });
       warnings.push(...directorySyncWarnings(config, key));
@@ -63,7 +72,7 @@ export function openDirectories(config: ServeConfig): DataDirectories {
     const serverId = readServerId(config.dataDir);
     checkServerId(serverId, config);
     if (config.ensemble !== undefined && serverId !== undefined) files.push(myidFile(config.dataDir, serverId));
-    return { serverId, files, release, warnings };
+    return { serverId, files, release, releaseLater, warnings };
   } catch (error) {
     release();
     throw asStartError(error, "the data directories cannot be used", ExitCode.dataDirectory);
@@ -73,15 +82,16 @@ export function openDirectories(config: ServeConfig): DataDirectories {
 /** Configuration management may write it again at any time, and no write here replaces that file. */
 function myidFile(dataDir: string, serverId: number): HostFile {
   const file = path.join(dataDir, "myid");
-  const write = (): void => {
+  const write = async (): Promise<void> => {
     try {
-      fs.writeFileSync(`${file}.tmp`, `${serverId}\n`, { flush: true });
-      if (!isPresent(file)) fs.renameSync(`${file}.tmp`, file);
-      syncDirectory(dataDir);
+      await fs.promises.writeFile(`${file}.tmp`, `${serverId}\n`, { flush: true });
+      const present = await fs.promises.stat(file).catch(unlessGone);
+      if (present === undefined) await fs.promises.rename(`${file}.tmp`, file);
+      await promisify(syncDirectoryLater)(dataDir);
     } catch (error) {
       throw asStartError(error, `${file} cannot be written`, ExitCode.dataDirectory);
     } finally {
-      fs.rmSync(`${file}.tmp`, { force: true });
+      await fs.promises.rm(`${file}.tmp`, { force: true });
     }
   };
   return { volume: "data", name: () => "myid", write, mayBeReplaced: true };

@@ -1,7 +1,8 @@
 /** Creates directories, and locks them so that two processes never write into one. */
 import fs from "node:fs";
 import path from "node:path";
-import { bootId, stateOfLock } from "./boot.ts";
+import { promisify } from "node:util";
+import { bootId, isOnlyHolder, stateOfLock } from "./boot.ts";
 import { flagsForSync, lacksDirectorySync } from "./platform.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 import { describeSystemError, isSystemError } from "./system-error.ts";
@@ -114,7 +115,7 @@ export function claimDirectory(
   let claim: string | undefined;
   try {
     const directoryId = directoryIdOf(directory);
-    const own = `.vivarium.${process.pid}.${startTimeOf(process.pid) ?? 0}.${directoryId}.lock`;
+    const own = `${ownPrefix()}${directoryId}.lock`;
     const refuseUnlessStale = (name: string, pid: number, ownFd: number): void => {
       const file = path.join(directory, name);
       const state = stateOfLock(file, pid, ownFd);
@@ -143,6 +144,56 @@ export function claimDirectory(
     if (claim !== undefined) releaseDirectory(claim);
     throw unusableDirectory(directory, where, error);
   }
+}
+
+/**
+ * As {@link claimDirectory}, for a running server whose claim was removed. It does not block. The server's last inspection
+ * has shown no claim of another process, so any such claim is new, and counts as held.
+ */
+export async function claimDirectoryAgain(directory: string, where: string): Promise<string> {
+  let claim: string | undefined;
+  try {
+    const { dev, ino } = await fs.promises.stat(directory, { bigint: true });
+    const own = `${ownPrefix()}${dev}-${ino}.lock`;
+    const fd = await openClaimLater(path.join(directory, own));
+    if (fd === undefined)
+      refuse(`${where}: ${directory} is in use by this process. If it runs no other server, delete ${own} there`);
+    claim = path.join(directory, own);
+    await closeClaimLater(claim);
+    openClaims.set(claim, fd);
+    for (const name of await fs.promises.readdir(directory)) {
+      const [, pid] = LOCK_FILE.exec(name) ?? [];
+      if (pid === undefined || name === own) continue;
+      if (!name.startsWith(ownPrefix())) refuse(`${where}: ${directory} is in use by process ${pid}; stop that server`);
+      await fs.promises.rm(path.join(directory, name), { force: true });
+    }
+    const boot = bootId();
+    if (boot === "") await closeClaimLater(claim);
+    // On a full disk the claim stays empty, and locks all the same.
+    else await promisify(fs.writeFile)(fd, boot, { flush: true }).catch(() => {});
+    return claim;
+  } catch (error) {
+    if (claim !== undefined) await releaseDirectoryLater(claim);
+    throw unusableDirectory(directory, where, error);
+  }
+}
+
+/** A directory that was moved away and back has this server's earlier claim. Undefined if another server may hold it. */
+async function openClaimLater(claim: string): Promise<number | undefined> {
+  try {
+    return await promisify(fs.open)(claim, "wx");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+  }
+  const fd = await promisify(fs.open)(claim, fs.constants.O_WRONLY | fs.constants.O_NOFOLLOW);
+  if (isOnlyHolder(claim, fd)) return fd;
+  await promisify(fs.close)(fd);
+  return undefined;
+}
+
+/** How the names of this process's claims begin. */
+function ownPrefix(): string {
+  return `.vivarium.${process.pid}.${startTimeOf(process.pid) ?? 0}.`;
 }
 
 /** Whether a process that seems alive has a claim. Only reads, and is false if that fails. */
@@ -211,6 +262,20 @@ export function releaseDirectory(claim: string): void {
     // The file system may have become read-only. The next server sees that this process is gone.
   }
   closeClaim(claim);
+}
+
+/** As {@link releaseDirectory}, without blocking. Never rejects. */
+export async function releaseDirectoryLater(claim: string): Promise<void> {
+  const fd = openClaims.get(claim);
+  await fs.promises.unlink(claim).catch(() => {});
+  // Another server of this process may have taken the name already.
+  if (openClaims.get(claim) === fd) await closeClaimLater(claim);
+}
+
+async function closeClaimLater(claim: string): Promise<void> {
+  const fd = openClaims.get(claim);
+  openClaims.delete(claim);
+  if (fd !== undefined) await promisify(fs.close)(fd).catch(() => {});
 }
 
 function refuse(message: string): never {

@@ -100,10 +100,10 @@ async function start(serve: ServeConfig, options: StartOptions): Promise<Running
   }
   audit?.serverEvent("serverStart", "success");
   const endpoints = await openEndpoints(instance);
-  const halted = instance.host.halted.then((halt) => {
+  const halted = instance.host.halted.then(async (halt) => {
     for (const endpoint of Object.values(endpoints)) endpoint.close();
     audit?.serverEvent("serverStop", "invoked");
-    directories.release();
+    await directories.releaseLater();
     return halt;
   });
   return {

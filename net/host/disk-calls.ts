@@ -3,7 +3,6 @@ import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
 import type { DiskError, FileEntry } from "../../core/actor.ts";
-import { makeDirectories, syncDirectory } from "../directories.ts";
 import { flagsForSync, isWindows, lacksDirectorySync } from "../platform.ts";
 import { inTurn } from "./in-turn.ts";
 
@@ -72,6 +71,24 @@ export function syncDirectoryLater(directory: string, then: (error: Failure) => 
   });
 }
 
+/** As `makeDirectories`, for a running server. */
+export async function makeDirectoriesLater(directory: string): Promise<void> {
+  if (await isDirectory(directory)) return;
+  const parent = path.dirname(directory);
+  if (parent !== directory) await makeDirectoriesLater(parent);
+  try {
+    await fs.promises.mkdir(directory);
+  } catch (error) {
+    if (!(await isDirectory(directory))) throw error;
+  }
+  await promisify(syncDirectoryLater)(parent);
+}
+
+async function isDirectory(file: string): Promise<boolean> {
+  const stat = await fs.promises.stat(file).catch(() => undefined);
+  return stat?.isDirectory() === true;
+}
+
 /** A close error is irrelevant, as the data is synced or abandoned. On Windows the file is free when this returns. */
 export function closeFile(fd: number): void {
   if (!isWindows()) return fs.close(fd, () => {});
@@ -106,7 +123,7 @@ function renameFile(from: string, to: string, then: (error: Failure) => void): v
 }
 
 async function moveAcross(from: string, to: string): Promise<void> {
-  makeDirectories(path.dirname(to));
+  await makeDirectoriesLater(path.dirname(to));
   try {
     await promisify(renameFile)(from, to);
   } catch (error) {
@@ -115,7 +132,7 @@ async function moveAcross(from: string, to: string): Promise<void> {
     await fs.promises.copyFile(from, `${to}.tmp`);
     await fs.promises.appendFile(`${to}.tmp`, "", { flush: true });
     await promisify(renameFile)(`${to}.tmp`, to);
-    syncDirectory(path.dirname(to));
+    await promisify(syncDirectoryLater)(path.dirname(to));
     await promisify(removeFile)(from);
   }
 }
@@ -161,4 +178,8 @@ export function listInTurn(root: string, directory: string, then: (error: Failur
     listDirectory(directory, listed, 1);
   };
   void inTurn(root, () => new Promise<void>(list));
+}
+
+export function unlessGone(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== "ENOENT" && error.code !== "ENOTDIR") throw error;
 }

@@ -9,13 +9,16 @@
  * its time on the main thread.
  *
  * A file is closed when its use ends, because an open file keeps its space after another process has removed it.
+ *
+ * A dataDir without logs may stall while the log's volume works. So its files get no synchronous call, and share a
+ * limited number of threads (in-turn.ts).
  */
 import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, DiskOp, DiskOutcome, FileEntry, FileName } from "../../core/actor.ts";
 import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
-import { SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
+import { DATA_ROOT } from "../../core/storage/listing.ts";
 import { isWindows } from "../platform.ts";
 import {
   closeFile,
@@ -29,6 +32,7 @@ import {
   writeAll,
 } from "./disk-calls.ts";
 import { DirectAppender } from "./disk-direct.ts";
+import { onThreadOf } from "./in-turn.ts";
 import type { Inventory } from "./inventory.ts";
 
 export interface Volumes {
@@ -56,7 +60,9 @@ type Step =
   | { readonly kind: "write"; bytes: Uint8Array; length: number }
   /** `dropError` is set if appends before this sync were dropped; see {@link Disk.#dropQueuedAppends}. */
   | { readonly kind: "sync"; readonly op: DiskOp; dropError?: NodeJS.ErrnoException }
-  | { readonly kind: "run"; readonly run: (file: OpenFile, finish: () => void) => void };
+  | { readonly kind: "run"; readonly run: (file: OpenFile, finish: () => void) => void }
+  /** Holds the queue for an operation on several files. It makes no call, so it takes no thread. */
+  | { readonly kind: "hold"; readonly onHeld: (finish: () => void) => void };
 
 interface OpenFile {
   readonly name: FileName;
@@ -66,6 +72,8 @@ interface OpenFile {
   isForced: boolean;
   readonly steps: Step[];
   busy: boolean;
+  /** Ends the running step's use of one of dataDir's threads. */
+  releaseThread: (() => void) | undefined;
   /** Descriptors: plain, and one whose writes are durable. -1 when not open. */
   fd: number;
   syncFd: number;
@@ -185,7 +193,7 @@ export class Disk {
   }
 
   syncDirectory(op: DiskOp, directory: DirectoryName): void {
-    this.#exclusively(this.#busyIn(directory), (finish) => {
+    this.#exclusivelyOn(directory, this.#busyIn(directory), (finish) => {
       syncDirectoryLater(this.#path(directory), (error) => {
         finish(() => (error ? this.#failed(op, error) : this.#done(op, SYNCED)));
       });
@@ -217,9 +225,8 @@ export class Disk {
     this.#exclusively(this.#busyIn(directory), (finish) => {
       const listed = (error: NodeJS.ErrnoException | undefined, files: FileEntry[]): void =>
         finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
-      const { data, log } = this.#volumes;
       // Each `dirs` of a monitor lists the snapshots. If they are beside the log, a stall delays the writes anyway.
-      if (directory === SNAPSHOT_DIRECTORY && data !== log) listInTurn(data, this.#path(directory), listed);
+      if (this.#isApartFromLog(directory)) listInTurn(this.#volumes.data, this.#path(directory), listed);
       else listDirectory(this.#path(directory), listed);
     });
   }
@@ -227,26 +234,28 @@ export class Disk {
   rename(op: DiskOp, from: FileName, to: FileName): void {
     const source = this.#file(from);
     const target = this.#file(to);
-    this.#exclusively([source, target], (finish) => {
-      this.#closeOnWindows(source, target);
+    this.#closeOnWindows(from, to);
+    this.#exclusivelyOn(from, [source, target], (finish) => {
       const { inventory } = this.#volumes;
       for (const name of [from, to]) inventory?.onChanging(name);
       moveFile(source.path, target.path, (error) => {
-        if (!error) inventory?.sums.onRenamed(from, to);
-        inventory?.onChanged(from, error ? "failed" : "removed");
-        inventory?.onChanged(to, error ? "failed" : "written");
-        if (error) return finish(() => this.#failed(op, error));
+        if (error) {
+          for (const name of [from, to]) inventory?.onChanged(name, "failed");
+          return finish(() => this.#failed(op, error));
+        }
+        inventory?.sums.onRenamed(from, to);
+        inventory?.onChanged(from, "removed");
         this.#forget(target);
         target.position = source.position;
         this.#forget(source);
-        finish(() => this.#done(op, { kind: "renamed" }));
+        this.#recordWritten(target, () => finish(() => this.#done(op, { kind: "renamed" })));
       });
     });
   }
 
   remove(op: DiskOp, name: FileName): void {
+    this.#closeOnWindows(name);
     this.#run(name, (file, finish) => {
-      this.#closeOnWindows(file);
       this.#volumes.inventory?.onChanging(name);
       removeFile(file.path, (error) => {
         const isGone = error === undefined || error.code === "ENOENT";
@@ -292,15 +301,12 @@ export class Disk {
   reclaim(op: DiskOp): void {
     const inventory = this.#volumes.inventory!;
     const removed = inventory.forgetRemoved().flatMap((name) => (this.#files.has(name) ? [this.#file(name)] : []));
-    this.#exclusively(removed, (finish) => {
+    this.#exclusivelyOn(DATA_ROOT, removed, (finish) => {
       for (const file of removed) this.#forget(file);
-      let report = (): void => this.#done(op, SYNCED);
-      try {
-        inventory.recreate();
-      } catch (error) {
-        report = () => this.#failed(op, error as NodeJS.ErrnoException);
-      }
-      setImmediate(finish, report);
+      inventory.recreate().then(
+        () => setImmediate(finish, () => this.#done(op, SYNCED)),
+        (error: NodeJS.ErrnoException) => setImmediate(finish, () => this.#failed(op, error)),
+      );
     });
   }
 
@@ -317,11 +323,14 @@ export class Disk {
   close(closed: () => void): void {
     this.flush();
     const finish = (): void => {
-      for (const file of this.#files.values()) closeDescriptors(file);
+      for (const file of this.#files.values()) this.#closeDescriptors(file);
+      this.flush();
+      if (this.#running > 0) return;
+      this.#onIdle = undefined;
       closed();
     };
+    this.#onIdle = finish;
     if (this.#running === 0) finish();
-    else this.#onIdle = finish;
   }
 
   #file(name: FileName): OpenFile {
@@ -334,6 +343,7 @@ export class Disk {
         isForced: true,
         steps: [],
         busy: false,
+        releaseThread: undefined,
         fd: -1,
         syncFd: -1,
         direct: undefined,
@@ -356,6 +366,11 @@ export class Disk {
     return path.join(directory, ...rest);
   }
 
+  /** The configuration's files count too, because they may be in dataDir. */
+  #isApartFromLog(name: FileName | DirectoryName): boolean {
+    return !name.startsWith("log") && this.#volumes.data !== this.#volumes.log;
+  }
+
   #push(file: OpenFile, step: Step): void {
     file.steps.push(step);
     if (!file.busy) this.#waiting.add(file);
@@ -372,8 +387,19 @@ export class Disk {
     if (step === undefined) return;
     file.busy = true;
     this.#running++;
+    if (step.kind === "hold") return step.onHeld(() => this.#finished(file));
+    if (!this.#isApartFromLog(file.name)) return this.#runStep(file, step);
+    onThreadOf(this.#volumes.data, (release) => {
+      file.releaseThread = release;
+      this.#runStep(file, step);
+    });
+  }
+
+  #runStep(file: OpenFile, step: Exclude<Step, { kind: "hold" }>): void {
     if (step.kind === "run") return step.run(file, () => this.#finished(file));
     if (step.kind === "sync") return this.#sync(file, step.op, step.dropError);
+    // Both the creation with a header and the second descriptor of a durable write take synchronous calls.
+    if (this.#isApartFromLog(file.name)) return this.#write(file, step.bytes, step.length, () => this.#finished(file));
     if (file.fd < 0 && file.position < 0 && file.failure === undefined)
       this.#createWithHeader(file, step.bytes, step.length);
     const next = file.steps[0];
@@ -385,6 +411,8 @@ export class Disk {
   }
 
   #finished(file: OpenFile): void {
+    file.releaseThread?.();
+    file.releaseThread = undefined;
     file.busy = false;
     this.#running--;
     if (file.steps.length === 0) {
@@ -496,7 +524,7 @@ export class Disk {
   }
 
   #open(file: OpenFile, purpose: Purpose, then: (error: NodeJS.ErrnoException | undefined) => void): void {
-    if (file.readOnly && purpose !== "read") closeDescriptors(file);
+    if (file.readOnly && purpose !== "read") this.#closeDescriptors(file);
     const located = (): void => {
       if (purpose !== "append" || file.position >= 0) return then(undefined);
       fs.fstat(file.fd, (error, stat) => {
@@ -517,12 +545,21 @@ export class Disk {
     if (creates) this.#volumes.inventory?.onChanging(file.name);
     const creation = this.#volumes.inventory?.isUnknown(file.name) === true ? O_CREAT | O_EXCL : O_CREAT;
     fs.open(file.path, O_RDWR | (creates ? creation : 0), file.mode, (error, fd) => {
-      if (creates) this.#volumes.inventory?.onChanged(file.name, error ? "failed" : "written");
+      if (creates && !error) return this.#recordWritten(file, () => opened(null, fd, false));
+      if (creates) this.#volumes.inventory?.onChanged(file.name, "failed");
       // Another process has taken the name, so the actor's own file is missing.
       if (error?.code === "EEXIST") error.code = "ENOENT";
       if (error === null || purpose !== "read" || diskError(error) !== "denied") return opened(error, fd, false);
       fs.open(file.path, O_RDONLY, (readError, readFd) => opened(readError, readFd, true));
     });
+  }
+
+  /** The step goes on once the inventory has the identity of the file that it has created or renamed. */
+  #recordWritten({ name }: OpenFile, then: () => void): void {
+    const { inventory } = this.#volumes;
+    if (inventory !== undefined && this.#isApartFromLog(name)) return void inventory.onWritten(name).then(then);
+    inventory?.onChanged(name, "written");
+    then();
   }
 
   /** Opens the O_DSYNC descriptor. On failure `syncFd` stays -1, and the caller uses the plain descriptor. */
@@ -551,8 +588,8 @@ export class Disk {
   #closeUnused(): void {
     for (const file of this.#drained) {
       if (file.busy || file.steps.length > 0 || file.unsynced || file === this.#currentLog) continue;
-      closeDescriptors(file);
-      if (file.failure !== undefined) continue;
+      this.#closeDescriptors(file);
+      if (file.failure !== undefined || file.steps.length > 0) continue;
       if (file.position < 0) this.#files.delete(file.name);
       else this.#closed.add(file);
     }
@@ -565,13 +602,33 @@ export class Disk {
   }
 
   /** Windows does not replace an open file, and keeps the name of a removed one until it is closed. */
-  #closeOnWindows(...files: readonly OpenFile[]): void {
-    if (isWindows()) for (const file of files) closeDescriptors(file);
+  #closeOnWindows(...names: readonly FileName[]): void {
+    if (!isWindows()) return;
+    for (const name of names) {
+      this.#run(name, (file, finish) => {
+        this.#closeDescriptors(file);
+        finish();
+      });
+    }
+  }
+
+  /** A close can stall too, so in a dataDir without logs it becomes the file's next step. */
+  #closeDescriptors(file: OpenFile): void {
+    for (const fd of [file.fd, file.syncFd].filter((one) => one >= 0)) {
+      if (this.#isApartFromLog(file.name)) {
+        file.steps.unshift({ kind: "run", run: (_file, finish) => fs.close(fd, () => finish()) });
+        if (!file.busy) this.#waiting.add(file);
+      } else closeFile(fd);
+    }
+    file.fd = -1;
+    file.syncFd = -1;
+    file.readOnly = false;
+    file.direct?.close();
   }
 
   /** From here on this name refers to another file, or to none. */
   #forget(file: OpenFile): void {
-    closeDescriptors(file);
+    this.#closeDescriptors(file);
     if (file === this.#currentLog) this.#currentLog = undefined;
     file.direct = undefined;
     file.position = -1;
@@ -597,13 +654,30 @@ export class Disk {
     let missing = distinct.size;
     for (const file of distinct) {
       this.#push(file, {
-        kind: "run",
-        run: (_file, finish) => {
+        kind: "hold",
+        onHeld: (finish) => {
           releases.push(finish);
           if (--missing === 0) start();
         },
       });
     }
+  }
+
+  /** As {@link Disk.#exclusively}, for calls on the volume of `name`. */
+  #exclusivelyOn(
+    name: FileName | DirectoryName,
+    files: readonly OpenFile[],
+    run: (finish: (then: () => void) => void) => void,
+  ): void {
+    if (!this.#isApartFromLog(name)) return this.#exclusively(files, run);
+    this.#exclusively(files, (finish) => {
+      onThreadOf(this.#volumes.data, (release) => {
+        run((then) => {
+          release();
+          finish(then);
+        });
+      });
+    });
   }
 
   #busyIn(directory: DirectoryName): OpenFile[] {
@@ -628,13 +702,4 @@ export class Disk {
     finish?.();
     this.#done(op, { kind: "failed", error: diskError(error), detail: error.message });
   }
-}
-
-function closeDescriptors(file: OpenFile): void {
-  if (file.fd >= 0) closeFile(file.fd);
-  if (file.syncFd >= 0) closeFile(file.syncFd);
-  file.fd = -1;
-  file.syncFd = -1;
-  file.readOnly = false;
-  file.direct?.close();
 }

@@ -9,7 +9,8 @@ import { EPOCH_FILES } from "../../core/storage/epochs.ts";
 import { fileIn, LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, snapshotsIn } from "../../core/storage/files.ts";
 import { entriesFor } from "../../core/storage/lost-files/assessment.ts";
 import { FileLedger, isHistoryFile, isRecorded } from "../../core/storage/lost-files/ledger.ts";
-import { LOCK_FILE, makeDirectories } from "../directories.ts";
+import { LOCK_FILE } from "../directories.ts";
+import { makeDirectoriesLater, unlessGone } from "./disk-calls.ts";
 import type { FileStat } from "./file-identity.ts";
 import { FileIdentities, isUntouched } from "./file-identity.ts";
 import { inTurn } from "./in-turn.ts";
@@ -26,8 +27,8 @@ export interface HostFile {
   readonly volume: Volume;
   /** It may change when the file is written again. */
   name(): string;
-  /** If it fails, it throws. Or it returns false, and its owner repeats it. */
-  write(): boolean | void;
+  /** If it fails, it rejects. Or it returns false, and its owner repeats it. In dataDir it must not block. */
+  write(): boolean | Promise<void>;
   readonly mayBeReplaced?: boolean;
 }
 
@@ -62,6 +63,7 @@ export class Inventory {
   readonly #different = new Map<FileName, FileStat>();
   #last: Inspection | undefined;
   #probesLeft = 0;
+  #hasStarted = false;
   /** As of the last listing. */
   #unknown: readonly InspectedFile[] = [];
   /** The directories' times before the last listing, if that was long and showed no loss. */
@@ -80,10 +82,14 @@ export class Inventory {
 
   /** Identities are taken only now, because an overlay file system gives a file another one when it is first opened. */
   onRecovered(): void {
+    // A running server recovers again after a restore or a salvage. It leaves dataDir to the next inspection.
+    const mayBlock = (name: string): boolean => !this.#hasStarted || name.startsWith("log/");
     // A directory that has changed shows whether its file system has times of birth.
-    for (const directory of DIRECTORIES) this.#statNow(directory);
-    for (const [file, seen] of this.#ledger.recent()) if (seen.stat === undefined) this.#record(file);
-    for (const [file, seen] of this.#hostFiles) seen.stat = this.#statNow(nameOf(file)) ?? seen.stat;
+    for (const directory of DIRECTORIES.filter(mayBlock)) this.#statNow(directory);
+    for (const [file, seen] of this.#ledger.recent()) if (seen.stat === undefined && mayBlock(file)) this.#record(file);
+    for (const [file, seen] of this.#hostFiles)
+      if (mayBlock(nameOf(file))) seen.stat = this.#statNow(nameOf(file)) ?? seen.stat;
+    this.#hasStarted = true;
   }
 
   /** The actor begins to create, rename, cut or remove `file`. {@link onChanged} follows. */
@@ -97,16 +103,31 @@ export class Inventory {
   onChanged(file: FileName, result: "written" | "removed" | "failed" | number): void {
     if (result === "removed") this.sums.forget(file);
     if (!isRecorded(file)) return;
-    if (file === REWRITE_NOTE) this.sums.onHistoryRewritten();
-    this.#different.delete(file);
-    this.#copies.delete(file);
-    this.#changing.delete(file);
-    this.#changed.add(file);
+    this.#endChange(file);
     if (result === "written") this.#record(file);
     if (result === "removed") this.#ledger.delete(file);
     const seen = typeof result === "number" ? this.#ledger.get(file) : undefined;
     if (seen?.stat !== undefined) seen.stat = { ...seen.stat, size: BigInt(result) };
     if (seen !== undefined) seen.ends = seen.ends?.filter((end) => end <= Number(result));
+  }
+
+  /** As {@link onChanged} with `written`, but without a synchronous call. Never rejects. */
+  async onWritten(file: FileName): Promise<void> {
+    if (!isRecorded(file)) return;
+    const stat = await this.#statLater(file);
+    const text = EPOCH_FILES.includes(file)
+      ? await fs.promises.readFile(this.#path(file), "latin1").catch(() => undefined)
+      : undefined;
+    this.#endChange(file);
+    this.#ledger.set(file, { stat, text });
+  }
+
+  #endChange(file: FileName): void {
+    if (file === REWRITE_NOTE) this.sums.onHistoryRewritten();
+    this.#different.delete(file);
+    this.#copies.delete(file);
+    this.#changing.delete(file);
+    this.#changed.add(file);
   }
 
   /** The actor has read from a file whose last change was at `ctimeMs`. A purge also reads files that are not its own. */
@@ -183,14 +204,14 @@ export class Inventory {
     return removed;
   }
 
-  /** Makes the directories and the host's files that the last inspection missed. Throws. */
-  recreate(): void {
+  /** Makes the directories and the host's files that the last inspection missed. */
+  async recreate(): Promise<void> {
     const { directories, files } = this.#last!;
-    for (const { directory } of directories) makeDirectories(this.#path(directory));
+    for (const { directory } of directories) await makeDirectoriesLater(this.#path(directory));
     for (const [own, seen] of this.#hostFiles) {
       if (!files.some(({ file, state }) => file === nameOf(own) && state !== "intact")) continue;
-      const isWritten = own.write();
-      seen.stat = this.#statNow(nameOf(own)) ?? (isWritten === false ? undefined : seen.stat);
+      const isWritten = await own.write();
+      seen.stat = (await this.#statLater(nameOf(own))) ?? (isWritten === false ? undefined : seen.stat);
     }
   }
 
@@ -208,8 +229,10 @@ export class Inventory {
     if (seen.isOverwritten === true) return "replaced";
     identities.observe(now);
     if (before !== undefined && identities.isReplaced(before, now)) {
-      // Without a pause between the two, a log is unlikely to change.
-      for (let i = 0; i < 3; i++) identities.observeTwice(this.#statNow(file) ?? now, this.#statNow(file) ?? now);
+      for (let i = 0; i < 3; i++) {
+        const [first = now, second = now] = await this.#statTwice(file);
+        identities.observeTwice(first, second);
+      }
       if (identities.isReplaced(before, now)) return "replaced";
     }
     if (this.#changed.has(file)) return "intact";
@@ -330,6 +353,19 @@ export class Inventory {
     return name.startsWith("log") ? call(at) : inTurn(this.#volumes.data, () => call(at));
   }
 
+  async #statTwice(file: FileName): Promise<(FileStat | undefined)[]> {
+    // Without a pause between the two, a log is unlikely to change.
+    if (file.startsWith("log/")) return [this.#statNow(file), this.#statNow(file)];
+    return this.#call(file, async () => [await this.#statLater(file), await this.#statLater(file)]);
+  }
+
+  /** For a caller that already has its thread. */
+  async #statLater(file: FileName): Promise<FileStat | undefined> {
+    const stat = await fs.promises.stat(this.#path(file), { bigint: true }).catch(() => undefined);
+    if (stat !== undefined) this.#identitiesOf(file).observe(stat);
+    return stat;
+  }
+
   #statNow(file: FileName | DirectoryName): FileStat | undefined {
     try {
       const stat = fs.statSync(this.#path(file), { bigint: true });
@@ -366,8 +402,4 @@ function recordedIn(directory: DirectoryName, names: readonly string[]): FileNam
 
 function statOrNothing(file: string): Promise<fs.BigIntStats | undefined> {
   return fs.promises.stat(file, { bigint: true }).catch(unlessGone);
-}
-
-function unlessGone(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT" && error.code !== "ENOTDIR") throw error;
 }

@@ -6,7 +6,7 @@ import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../../core
 import { Disk } from "../../../net/host/disk.ts";
 import type { Volumes } from "../../../net/host/disk.ts";
 import { has, testWith } from "../../support/features.ts";
-import { Site } from "../site.ts";
+import { eventually, Site } from "../site.ts";
 
 const A = "data/version-2/a" as FileName;
 const B = "data/version-2/b" as FileName;
@@ -534,3 +534,39 @@ test("files of the conf volume are stored in the configuration file's directory"
   );
   expect(() => without.readAt(1 as DiskOp, next, 0, 1)).toThrow(/only a server with a configuration file names one/);
 });
+
+test.each(["open", "close", "unlink", "rename", "readdir"])(
+  "a dataDir without logs that stalls in %s holds two threads at most, and the log is still written",
+  async (name) => {
+    const log = new Site().root;
+    const bench = start({ log });
+    const stall = Promise.withResolvers();
+    onTestFinished(() => stall.resolve());
+    const call = fs[name];
+    let stalled = 0;
+    vi.spyOn(fs, name).mockImplementation((...args) => {
+      if (String(args[0]).startsWith(log)) return call(...args);
+      stalled++;
+      void stall.promise.then(() => call(...args));
+    });
+    for (let i = 0; i < 8; i++) {
+      bench.append(`${A}${i}`, "x");
+      bench.disk.sync(bench.op(), `${A}${i}`);
+      bench.disk.rename(bench.op(), `${A}${i}`, `${B}${i}`);
+      bench.disk.remove(bench.op(), `${B}${i}`);
+      bench.disk.list(bench.op(), `data/other${i}`);
+    }
+    const settled = bench.settle();
+    await eventually(() => expect(stalled).toBeGreaterThan(0));
+    fs.mkdirSync(path.join(log, "version-2"));
+    const op = bench.op();
+    bench.append("log/version-2/log.1", "txn");
+    bench.disk.sync(op, "log/version-2/log.1");
+    bench.disk.flush();
+    expect(fs.readFileSync(path.join(log, "version-2/log.1"), "latin1")).toBe("txn");
+    await eventually(() => expect(bench.outcomes).toContain(`${op} synced`));
+    expect(stalled).toBeLessThanOrEqual(2);
+    stall.resolve();
+    expect((await settled).join()).not.toContain("failed");
+  },
+);
