@@ -37,7 +37,7 @@ For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for 
 Exit code: 0 if the server serves, otherwise 1. If a member does not serve, standard error has the reason,
 a command that helps, and the name of the reason in ${cite("notServing")}. So it does if members have the data of
 two ensembles, or if a standalone server refuses writes. It also names each port that a member has yet to bind,
-and recent refusals between members.`;
+recent refusals between members, and the last loss of data that the ensemble has accepted.`;
 
 interface Target {
   readonly host: string;
@@ -162,7 +162,7 @@ function hasClientPort({ clientPort, secureClientPort }: ServeConfig): boolean {
 
 async function printWaitReason(target: Target): Promise<void> {
   const answer = await ask(target, `srvr${ASK_WHY}`).catch(() => "");
-  for (const [line, label] of answer.matchAll(/^(Waiting|Command|Name|Warning): .*$/gm))
+  for (const [line, label] of answer.matchAll(/^(Waiting|Command|Name|Warning|Note): .*$/gm))
     process.stderr.write(`${escapeLine(line)}${label === "Command" || label === "Name" ? "" : "."}\n`);
 }
 

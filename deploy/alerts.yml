@@ -34,6 +34,12 @@ groups:
         annotations:
           summary: Clients may be using an empty tree while a member has the data; see vivarium status
           runbook: docs/runbooks/two-ensembles.md
+      - alert: ZooKeeperLossAccepted
+        expr: time() - (loss_accepted_timestamp_seconds{job="zookeeper"} > 0) < 3600
+        labels: { severity: critical }
+        annotations:
+          summary: "The ensemble of {{ $labels.instance }} may have given up acknowledged writes; see vivarium status"
+          runbook: docs/runbooks/lost-quorum.md#after-a-loss
       - alert: ZooKeeperRepair
         # A repair at a start shows no increase. The count of the event loop's samples shows that start.
         expr: >

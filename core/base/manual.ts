@@ -12,6 +12,8 @@ export const TOPICS = {
   notServing: { page: "docs/runbooks/not-serving.md" },
   refusals: { page: "docs/runbooks/not-serving.md", section: "Members that refuse each other" },
   lostQuorum: { page: "docs/runbooks/lost-quorum.md" },
+  afterLoss: { page: "docs/runbooks/lost-quorum.md", section: "After a loss" },
+  missingLogs: { page: "docs/runbooks/lost-quorum.md", section: "If members find no logs" },
   automaticRecovery: { page: "docs/runbooks/lost-quorum.md", section: "Automatic recovery" },
   lostAddresses: { page: "docs/runbooks/lost-quorum.md", section: "If the lost voters' addresses are gone too" },
   twoEnsembles: { page: "docs/runbooks/two-ensembles.md" },

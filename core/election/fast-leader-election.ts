@@ -155,7 +155,7 @@ export class FastLeaderElection implements Algorithm {
     const { view, myId } = this.#host;
     this.outOfElection.delete(from); // + direct-join
     if (!view.isVoter(myId)) return relayVote(cx, this.#host, this, vote); // + vote-relay
-    if (vote.zxid === ZXID_NONE) this.#missingHistory.onNotification(cx, this, from); // +
+    if (vote.zxid === ZXID_NONE) this.#missingHistory.onNotification(cx, this.#host, this, from); // +
     if (vote.round < this.round) return this.sendProposal(cx, from); // Java answers in WorkerReceiver
     if (!view.isVoter(vote.leader) || this.own.zxid === ZXID_NONE || vote.zxid === ZXID_NONE) return;
     if (vote.round > this.round) {

@@ -19,6 +19,8 @@ export interface ElectionHost {
   currentEpoch(): number;
   /** The vote that a server without data casts for the best remaining copy, once a loss of data is accepted. */
   proxyVote?(): Omit<Vote, "round"> | undefined;
+  /** The server `id` is empty, and is not known to have had data. */
+  mayBeNew?(id: number): boolean;
   /** The server is to take its role. Called from {@link Election.onDeadline} only. */
   onElected(cx: Context, vote: Vote): void;
   /** A voter is looking while this server has a role. */

@@ -103,6 +103,15 @@ export interface Standing {
   readonly servedSpanId: number;
   /** Absent from the reports of 0.2.0. */
   readonly ensemble?: EnsembleReport;
+  /** Its marks show that it had logs, and it finds none. Sent from 0.9.0 on. */
+  readonly missingLogs?: MissingLogs | undefined;
+}
+
+export interface MissingLogs {
+  /** The logs went at least this far. */
+  readonly reached: Zxid;
+  /** An automatic recovery has waited for them. */
+  readonly areAwaited: boolean;
 }
 
 /** The identity of the sender's ensemble (storage/identity.ts), and what depends on it. */
@@ -124,6 +133,7 @@ const REPORT_MARK = 0x56495641;
 const REPORT_BYTES_MIN = 16;
 const STANDING_BYTES = 23;
 const ENSEMBLE_BYTES = 22;
+const MISSING_LOGS_BYTES = 9;
 const SPAN_IDS_MAX = 64;
 
 /** Copies `message`, a notification with its frame's length and a configuration, and adds `report`. */
@@ -148,7 +158,12 @@ export function writeWithReport(w: Writer, message: Uint8Array, report: MemberRe
     w.long(since);
     for (const flag of [beganEmpty, hasData]) w.boolean(flag);
     for (const each of [spanIds.length, ...spanIds]) w.int(each);
-    if (isFork === true) w.boolean(true);
+    const { missingLogs } = report.standing;
+    if (isFork === true || missingLogs !== undefined) w.boolean(isFork === true);
+    if (missingLogs !== undefined) {
+      w.long(missingLogs.reached);
+      w.boolean(missingLogs.areAwaited);
+    }
   }
   w.patchInt(start, w.length - start - 4);
 }
@@ -176,6 +191,9 @@ function readReport(r: Reader): MemberReport | undefined {
   if (!(since >= 0 && since < 2 ** 52) || spans < 0 || spans > Math.min(SPAN_IDS_MAX, r.remaining / 4)) return report;
   const ensemble = { id, acceptedId, since, beganEmpty, hasData, spanIds: readEach(spans, () => r.int() >>> 0) };
   standing.ensemble = r.remaining > 0 && r.boolean() ? { ...ensemble, isFork: true } : ensemble;
+  if (r.remaining < MISSING_LOGS_BYTES) return report;
+  const missingLogs = { reached: r.zxid(), areAwaited: r.boolean() };
+  if (missingLogs.reached >= 0 && Number.isSafeInteger(missingLogs.reached)) standing.missingLogs = missingLogs;
   return report;
 }
 

@@ -25,7 +25,7 @@ import { listHistory } from "../storage/listing.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { recover } from "../storage/recovery.ts";
 import type { Remains } from "../storage/remains.ts";
-import { readRemains } from "../storage/remains.ts";
+import { reachOfMissingLogs, readRemains } from "../storage/remains.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
 import { salvage } from "../storage/salvage.ts";
 import { logSetAside, timeForAside } from "../storage/set-aside.ts";
@@ -50,6 +50,8 @@ export class Repair implements RoleRepair {
   /** The last txn that would be left of a damaged history. */
   surviving: Zxid = ZXID_ZERO;
   remains: Remains | undefined;
+  /** See {@link reachOfMissingLogs}. */
+  missingLogsReach: Zxid | undefined;
   readonly #parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">;
   #since: Millis = 0;
 
@@ -94,7 +96,9 @@ export class Repair implements RoleRepair {
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     this.surviving =
       result instanceof UnfinishedRepair ? yield* survivingZxid(io, config, onTree) : (result as DamageError).surviving;
-    this.remains = yield* readRemains(io, config, readable);
+    const files = yield* listHistory(io);
+    this.remains = yield* readRemains(io, config, readable, files);
+    this.missingLogsReach = yield* reachOfMissingLogs(io, files);
     this.begin(io.cx, result.message);
     io.cx.facts.mark?.("repairStarted", result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
@@ -104,7 +108,7 @@ export class Repair implements RoleRepair {
   /** No snapshot or log is left, so this member has no copy to offer. Returns its new database. */
   onEmptied(): Recovered {
     this.surviving = ZXID_ZERO;
-    this.remains = undefined;
+    this.remains = this.missingLogsReach = undefined;
     return withoutHistory(this.#parts.config);
   }
 
@@ -131,12 +135,16 @@ export class Repair implements RoleRepair {
   /** Ends the repair without a leader, once a loss of data is accepted: this server votes with its readable txns. */
   salvage(
     cx: Context,
+    readable: Zxid,
     { epochs, lineage }: Pick<RoleHost, "epochs" | "lineage">,
     then: (cx: Context, recovered: Recovered) => void,
   ): void {
     const config = { ...this.#parts.config, dbAutocreate: true, purgeInterval: 0 };
     const { stats } = this.#parts;
     function* job(io: DiskIo): DiskJob<Recovered> {
+      // After a crash in the salvage, the files may look intact.
+      lineage.salvagedTo = readable;
+      yield* lineage.write(io);
       const time = yield* timeForAside(io);
       const recovered = (yield* salvage(io, () => recover(io, config), time)).recovered ?? (yield* recover(io, config));
       if (yield* logSetAside(io, config.description, time)) stats.count("histories_set_aside");

@@ -7,7 +7,7 @@
 import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Zxid } from "../base/zxid.ts";
-import { epochOf, nextZxid, parseZxidHex } from "../base/zxid.ts";
+import { epochOf, nextZxid, parseZxidHex, zxidHex } from "../base/zxid.ts";
 import { crc32 } from "../base/checksums.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -16,8 +16,10 @@ import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { Identity } from "./identity.ts";
 import { formatIdentity, parseIdentity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
-import { formatSpans, parseSpans, withSpan } from "./lineage.ts";
+import { formatSpans, lastTxnAt, parseSpans, withSpan } from "./lineage.ts";
 import { entriesOf } from "./listing.ts";
+import type { LossRecord } from "./loss-record.ts";
+import { formatLoss, lossUnder, parseLoss } from "./loss-record.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { FileEntry } from "../actor.ts";
 import { invariant } from "../invariant.ts";
@@ -35,6 +37,7 @@ export interface SharedLineage {
   readonly spans: Spans;
   /** Undefined until a leader has drawn one, and under a leader without one. */
   readonly identity: Identity | undefined;
+  readonly loss?: LossRecord | undefined;
 }
 
 /**
@@ -46,12 +49,12 @@ export type OpenChoice =
   | { readonly kind: "fork"; readonly id: number; readonly spanIds: readonly number[] }
   | { readonly kind: "seeded"; readonly id: number };
 
-export function formatLineage({ spans, identity }: SharedLineage): string {
-  return formatIdentity(identity) + formatSpans(spans);
+export function formatLineage({ spans, identity, loss }: SharedLineage): string {
+  return formatIdentity(identity) + formatLoss(loss) + formatSpans(spans);
 }
 
 export function parseLineage(text: string): SharedLineage {
-  return { spans: parseSpans(text), identity: parseIdentity(text) };
+  return { spans: parseSpans(text), identity: parseIdentity(text), loss: parseLoss(text) };
 }
 
 export class Lineage implements SharedLineage {
@@ -65,6 +68,13 @@ export class Lineage implements SharedLineage {
   doubted: { readonly epoch: number; readonly since: Millis } | undefined;
   /** Set if data of this epoch was copied in ("seeded") without epoch files, and no leader has been followed since. */
   seededEpoch: number | undefined;
+  loss: LossRecord | undefined;
+  /** The loss that the last election accepts. It is recorded once this server leads or follows. Kept in memory only. */
+  electedLoss: LossRecord | undefined;
+  /** This server has given up its txns after this one, and has neither led nor followed since. */
+  salvagedTo: Zxid | undefined;
+  /** An automatic recovery has waited for this server's missing logs, and it has neither led nor followed since. */
+  areLogsAwaited = false;
   /** This process has served with this history. Not stored. */
   hasServed = false;
   #stored: string | undefined = this.#text;
@@ -78,7 +88,7 @@ export class Lineage implements SharedLineage {
     // If data was copied in, an existing lineage file describes the previous data.
     if (!hasEpochFiles(files) && (hasFile || lastZxid > 0)) {
       this.reset();
-      this.identity = undefined;
+      this.identity = this.loss = this.salvagedTo = undefined;
       this.seededEpoch = lastZxid > 0 ? epochOf(lastZxid) : undefined;
       yield* this.write(io);
     }
@@ -124,7 +134,8 @@ export class Lineage implements SharedLineage {
   begin(last: Zxid, from: Zxid, prng: Prng): void {
     invariant(from > last, "a span begins after the history that it continues");
     this.spans = withSpan(this.spans, Math.max(last, 0) as Zxid, from, 1 + prng.below(0xffff_ffff));
-    this.seededEpoch = this.openChoice = undefined;
+    this.loss = this.#ownLoss;
+    this.#endRecovery();
   }
 
   /** The spans no longer describe the history, and the file may be gone. */
@@ -140,7 +151,8 @@ export class Lineage implements SharedLineage {
     // With nothing left, its ensemble begins anew.
     if (last <= 0) [this.identity, this.spans] = [undefined, []];
     this.isOther = false;
-    this.seededEpoch = this.openChoice = undefined;
+    this.#endRecovery();
+    this.salvagedTo = Math.max(last, 0) as Zxid;
     yield* this.write(io);
   }
 
@@ -148,8 +160,19 @@ export class Lineage implements SharedLineage {
   adopt(theirs: SharedLineage | undefined): boolean {
     this.spans = theirs?.spans ?? this.spans;
     this.identity = theirs?.identity;
-    this.seededEpoch = this.openChoice = undefined;
+    this.loss = lossUnder(theirs, this.#ownLoss);
+    this.#endRecovery();
     return !this.isStored;
+  }
+
+  get #ownLoss(): LossRecord | undefined {
+    const { electedLoss, spans } = this;
+    return electedLoss === undefined ? this.loss : { ...electedLoss, zxid: lastTxnAt(spans, electedLoss.zxid) };
+  }
+
+  #endRecovery(): void {
+    this.seededEpoch = this.openChoice = this.electedLoss = this.salvagedTo = undefined;
+    this.areLogsAwaited = false;
   }
 
   get isStored(): boolean {
@@ -177,9 +200,11 @@ export class Lineage implements SharedLineage {
       io.cx.facts.log("warn", "ignoring an unusable lineage file", { file: LINEAGE_FILE });
       return false;
     }
-    ({ spans: this.spans, identity: this.identity } = parseLineage(text));
+    ({ spans: this.spans, identity: this.identity, loss: this.loss } = parseLineage(text));
     this.seededEpoch = parseZxidHex(/^seeded (.*)$/m.exec(text)?.[1] ?? "");
     this.isOther = /^other$/m.test(text);
+    this.salvagedTo = parseZxidHex(/^salvaged (.*)$/m.exec(text)?.[1] ?? "");
+    this.areLogsAwaited = /^awaits logs$/m.test(text);
     this.openChoice = parseChoice(text);
     this.#stored = this.#text;
     return true;
@@ -188,7 +213,9 @@ export class Lineage implements SharedLineage {
   get #text(): string {
     const seeded = this.seededEpoch === undefined ? "" : `seeded ${this.seededEpoch.toString(16)}\n`;
     const other = this.isOther ? "other\n" : "";
-    return `version 1\n${seeded}${other}${formatChoice(this.openChoice)}${formatLineage(this)}`;
+    const salvaged = this.salvagedTo === undefined ? "" : `salvaged ${zxidHex(this.salvagedTo)}\n`;
+    const logs = this.areLogsAwaited ? "awaits logs\n" : "";
+    return `version 1\n${seeded}${other}${salvaged}${logs}${formatChoice(this.openChoice)}${formatLineage(this)}`;
   }
 }
 

@@ -8,7 +8,10 @@ import type { DataTree } from "../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
-import { listHistory } from "./listing.ts";
+import { SNAPSHOT_DIRECTORY } from "./files.ts";
+import { marksIn } from "./history-marks.ts";
+import type { HistoryFiles } from "./listing.ts";
+import { entriesOf } from "./listing.ts";
 import { timeOfEntry } from "./truncation.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
 
@@ -25,14 +28,25 @@ export function* readRemains(
   io: DiskIo,
   config: ServerConfig,
   tree: DataTree | undefined,
+  { logs, snapshots }: HistoryFiles,
 ): DiskJob<Remains | undefined> {
-  const { logs, snapshots } = yield* listHistory(io);
   const reached = Math.max(logs.at(-1)?.zxid ?? 0, snapshots[0]?.zxid ?? 0, tree?.lastProcessedZxid ?? 0) as Zxid;
   if (reached === 0) return undefined;
   const oldest = tree && oldestNode(tree);
   let since = oldest?.ctime;
   for (const log of logs) since ??= yield* firstTxnTime(io, config, log);
   return { reached, oldestNode: oldest, since: since && Math.max(0, since) };
+}
+
+/** How far the logs went at least, if the marks show that some followed the snapshots, and there is none. */
+export function* reachOfMissingLogs(
+  io: DiskIo,
+  { logs, snapshots: [newest] }: HistoryFiles,
+): DiskJob<Zxid | undefined> {
+  if (logs.length > 0 || newest === undefined) return undefined;
+  const marks = marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))));
+  const hadLogs = marks.some(({ zxid, isOfLog }) => isOfLog || zxid > newest.zxid);
+  return hadLogs ? (Math.max(...marks.map(({ zxid }) => zxid)) as Zxid) : undefined;
 }
 
 function* firstTxnTime(io: DiskIo, config: ServerConfig, log: LogFile): DiskJob<Millis | undefined> {

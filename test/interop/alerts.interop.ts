@@ -75,6 +75,7 @@ const COURSES = {
   FollowerMissing: { synced_followers: [2, 1, 2], quorum_size: [3, 3, 3] },
   MemberWaits: { waiting: [0, 1, 0] },
   TwoEnsembles: { two_ensembles: [0, 1, 0] },
+  LossAccepted: { loss_accepted_timestamp_seconds: "0+0x129 7800+0x150" },
   Repair: { repairs_started: [0, 1, 0] },
   RepairUnfinished: { repairs_started: [0, 1, 0], repairs_finished: "0+0x139 70+0x140" },
   FilesLost: { lost_files_count: [0, 1, 0] },

@@ -3,15 +3,17 @@
  * a notification also removes the sender's earlier vote, and is logged once.
  */
 import type { Context } from "../../actor.ts";
+import type { ElectionHost } from "../host.ts";
 import type { Algorithm } from "../parts.ts";
 
 export class MissingHistory {
   readonly #logged: Set<number> = new Set();
 
-  onNotification(cx: Context, algorithm: Algorithm, server: number): void {
+  onNotification(cx: Context, host: ElectionHost, algorithm: Algorithm, server: number): void {
     if (algorithm.received.delete(server)) algorithm.checkQuorum(cx);
     if (this.#logged.has(server)) return;
     this.#logged.add(server);
-    cx.facts.log("warn", "a server does not vote, because its data is damaged or missing", { server });
+    if (host.mayBeNew?.(server)) cx.facts.log("info", "a server is empty, and does not vote yet", { server });
+    else cx.facts.log("warn", "a server does not vote, because its data is damaged or missing", { server });
   }
 }

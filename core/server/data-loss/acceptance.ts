@@ -13,8 +13,8 @@ import type { CopyName } from "../loss-request.ts";
 import { EMPTY_COPY, formatCopy, isEmptyCopy } from "../loss-request.ts";
 import type { Copy } from "./copies.ts";
 import { absentMembers, bestCopy, bestOf, holdsData, idsOf, isIdentified, nameOfCopy } from "./copies.ts";
+import { copiesAwaitingLogs } from "./missing-logs.ts";
 import type { Peer } from "./peers.ts";
-import { describesData } from "./peers.ts";
 import type { Situation } from "./situation.ts";
 import type { WaitName } from "./waits.ts";
 import { WAITS } from "./waits.ts";
@@ -123,10 +123,10 @@ export function acceptedCopy(s: Situation, wait: WaitName | undefined): Copy | u
 /** The copy for `recoverFromBestCopy`. Only an operator chooses between two histories, or starts empty beside data. */
 function unattendedCopy(s: Situation): Copy | undefined {
   const { view, servers, voterCopies } = s;
-  if (!servers.some((server) => describesData(server) && server.recoversUnattended)) return undefined;
+  if (!s.mayRecoverUnattended || copiesAwaitingLogs(view, voterCopies).length > 0) return undefined;
   if (servers.some(({ copy }) => copy.isGivenUp)) return undefined;
   if (s.seededAhead !== undefined || mayElectWithNewVoters(s)) return undefined;
-  const best = voterCopies.length === view.voters().length ? bestCopy(view, voterCopies) : undefined;
+  const best = bestCopy(view, voterCopies);
   const mayBeEmpty =
     s.member.dbAutocreate &&
     s.hasHeardAll &&

@@ -4,7 +4,9 @@
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { Election } from "../../election/election.ts";
+import type { Vote } from "../../election/vote.ts";
 import { StorageError } from "../../storage/disk-runner.ts";
+import type { LossRecord } from "../../storage/loss-record.ts";
 import type { RoleHost } from "../../zab/role.ts";
 import type { Member } from "../../quorum/config-text.ts";
 import type { Contacts } from "../../quorum/contacts.ts";
@@ -15,6 +17,7 @@ import type { Repair } from "../repair.ts";
 import { REPAIR_WAITING } from "../repair.ts";
 import { answerRequest, commandedCopy, takesRequests } from "./acceptance.ts";
 import { absentMembers } from "./copies.ts";
+import { isElectedByLoss, logLoss } from "./loss-report.ts";
 import type { Expectation } from "./outcome.ts";
 import { expectationOf, outcomeOf } from "./outcome.ts";
 import type { OwnState } from "./own-state.ts";
@@ -34,7 +37,10 @@ const GRACE_MAX: Millis = 3000;
 const CHECK_INTERVAL_MAX: Millis = 500;
 const REMINDER_INTERVAL: Millis = 30_000;
 
-type Host = Pick<RoleHost, "config" | "ensemble" | "disk"> & { readonly repair: Repair; readonly contacts: Contacts };
+type Host = Pick<RoleHost, "config" | "ensemble" | "disk" | "lineage"> & {
+  readonly repair: Repair;
+  readonly contacts: Contacts;
+};
 
 interface Lifecycle {
   readonly election: Election;
@@ -56,6 +62,8 @@ export class AcceptedLoss {
   /** A member that its leader refuses spends part of its time on attempts to follow, and reports this meanwhile. */
   #refusal: Waiting | undefined;
   #logged = { reason: "", at: -Infinity };
+  /** The last accepted loss at the start, or when this server last served. */
+  #knownLoss: LossRecord | undefined;
 
   constructor(host: Host, lifecycle: Lifecycle) {
     this.#host = host;
@@ -79,13 +87,20 @@ export class AcceptedLoss {
 
   /** Called at startup, and when a role ends in which this server served clients. */
   onUnavailable(cx: Context): void {
+    this.#knownLoss = this.#host.lineage.loss;
     this.checkAt = cx.now + Math.min(GRACE_MAX, this.#host.ensemble.syncLimit * this.#host.config.tickTime);
   }
 
+  onElected(cx: Context, vote: Vote): void {
+    const loss = { time: Math.max(0, Math.floor(cx.wall)), zxid: vote.zxid };
+    this.#host.lineage.electedLoss = isElectedByLoss(this.#life.rejoin.situation(), vote) ? loss : undefined;
+  }
+
   onServing(cx: Context): void {
+    logLoss(cx, this.#host.lineage.loss, this.#knownLoss);
     this.checkAt =
       this.#taken !== undefined || this.#life.rejoin.situation().contestedCopies.length > 0 ? cx.now : Infinity;
-    this.#host.repair.state.update({ command: undefined });
+    this.#host.repair.state.update({ command: undefined, hasDroppedConfig: false });
     this.#refusal = undefined;
     this.#logged = { reason: "", at: -Infinity };
   }

@@ -1,6 +1,6 @@
 /** The members' copies of the data, and how they compare. */
 import type { Zxid } from "../../base/zxid.ts";
-import type { EnsembleReport } from "../../protocol/election-messages.ts";
+import type { EnsembleReport, MissingLogs } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import { areDifferentEnsembles } from "../../storage/identity.ts";
 import type { CopyName } from "../loss-request.ts";
@@ -19,6 +19,8 @@ export interface Copy {
   readonly ensemble: EnsembleReport | undefined;
   readonly epoch: number;
   readonly zxid: Zxid;
+  /** See missing-logs.ts. With its logs, the copy would have this `epoch`. */
+  readonly missingLogs?: (MissingLogs & { readonly epoch: number }) | undefined;
 }
 
 /** Which history a copy belongs to. */

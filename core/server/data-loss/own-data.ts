@@ -49,7 +49,7 @@ export function readOwnData(
   joined: readonly number[],
   bugs: Bugs,
 ): OwnData {
-  const { identity, spans, isOther: isGivenUp, seededEpoch, hasServed } = lineage;
+  const { identity, spans, isOther: isGivenUp, seededEpoch, hasServed, salvagedTo } = lineage;
   const { accepted: acceptedEpoch, current: currentEpoch } = epochs;
   const { surviving } = repair;
   const history = decodeHistory({ currentEpoch, seededEpoch, lastZxid: tree.lastProcessedZxid, surviving });
@@ -67,5 +67,17 @@ export function readOwnData(
     hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed,
   };
   const openChoice = lineage.openChoice && lineage.isStored ? lineage.openChoice : undefined;
-  return Object.assign(history, { acceptedEpoch, origin, spans, joined, isGivenUp, openChoice, hasServed });
+  const reached = history.isLoaded ? undefined : repair.missingLogsReach;
+  const missingLogs = reached === undefined ? undefined : { reached, areAwaited: lineage.areLogsAwaited };
+  return Object.assign(history, {
+    missingLogs,
+    salvagedTo,
+    acceptedEpoch,
+    origin,
+    spans,
+    joined,
+    isGivenUp,
+    openChoice,
+    hasServed,
+  });
 }

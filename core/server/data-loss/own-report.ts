@@ -29,6 +29,7 @@ export function reportOf(member: Member): OwnReport {
     acceptsLossAfter: state.command?.copy.zxid ?? ZXID_NONE,
     servedSpanId: (servesTxns && spanOf(spans, packZxid(data.currentEpoch, 0))?.id) || 0,
     ensemble: { id, beganEmpty, since, spanIds, isFork, hasData, acceptedId: state.command?.copy.ensemble ?? 0 },
+    missingLogs: data.missingLogs,
   };
   // A server that has had data and reports epoch 0 has lost its disk, so the others do not count its vote.
   // A vote after an accepted loss has to count, so it comes with epoch 1 at least.

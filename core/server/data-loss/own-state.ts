@@ -4,6 +4,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import type { Vote } from "../../election/vote.ts";
 import { invariant } from "../../invariant.ts";
 import type { Bugs } from "../../mutants.ts";
+import type { MissingLogs } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Origin } from "../../storage/identity.ts";
 import type { OpenChoice } from "../../storage/lineage-file.ts";
@@ -36,6 +37,8 @@ export interface OwnState {
   readonly proxyVote: Omit<Vote, "round"> | undefined;
   /** The copy that the operator has named here. If its server fails, an older copy is not used. */
   readonly command: { readonly copy: CopyName; readonly until: Millis } | undefined;
+  /** It has dropped a pending reconfig at the operator's command, and has not served since. */
+  readonly hasDroppedConfig: boolean;
   /** The start loaded no txn. */
   readonly startedEmpty: boolean;
 }
@@ -52,6 +55,10 @@ export interface OwnData {
   readonly isLoaded: boolean;
   /** The last txn that can be read. */
   readonly lastZxid: Zxid;
+  /** Its marks show that it had logs, and it has found none. */
+  readonly missingLogs: MissingLogs | undefined;
+  /** It has given up its txns after this one, and has had no leader since. */
+  readonly salvagedTo: Zxid | undefined;
   readonly origin: Origin & { readonly hasData: boolean };
   readonly spans: Spans;
   readonly joined: readonly number[];
@@ -82,6 +89,7 @@ export const INTACT: OwnState = {
   hold: undefined,
   proxyVote: undefined,
   command: undefined,
+  hasDroppedConfig: false,
   startedEmpty: false,
 };
 

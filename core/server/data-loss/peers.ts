@@ -162,7 +162,7 @@ function decodeEpochs({ acceptedEpoch, currentEpoch, joined, standing }: MemberR
 }
 
 function copyInReport(id: number, { currentEpoch }: MemberReport, standing: Standing): Copy {
-  const { lastZxid, lacksHistory, isOther: isGivenUp } = standing;
+  const { lastZxid, lacksHistory, isOther: isGivenUp, missingLogs } = standing;
   return {
     id,
     isIntact: !lacksHistory,
@@ -171,6 +171,10 @@ function copyInReport(id: number, { currentEpoch }: MemberReport, standing: Stan
     ensemble: undefined,
     epoch: Math.max(epochOf(lastZxid), lacksHistory ? 0 : currentEpoch),
     zxid: lastZxid,
+    missingLogs: missingLogs && {
+      ...missingLogs,
+      epoch: Math.max(currentEpoch, epochOf(lastZxid), epochOf(missingLogs.reached)),
+    },
   };
 }
 

@@ -165,11 +165,26 @@ export class Rejoin {
         return this.#life.lookForLeader(cx);
       case "dropConfig":
         return this.#life.dropProposedConfig(cx);
+      case "awaitLogs":
+        return this.#awaitLogs(cx);
       case "goOnFrom":
         // The earlier vote could end the election, and a role would begin while the epoch is being written.
         if (before.state.proxyVote !== undefined) this.#life.lookForLeader(cx);
         return this.#goOnFrom(cx, action.copy, action.epoch);
     }
+  }
+
+  #awaitLogs(cx: Context): void {
+    const { disk, lineage } = this.#host;
+    lineage.areLogsAwaited = true;
+    // The new round tells the others at once, and no role of the last one begins during the write.
+    this.#life.lookForLeader(cx);
+    disk.run(
+      cx,
+      (io) => lineage.write(io),
+      (then, error) =>
+        error instanceof StorageError ? then.halt(EXIT_DATA_DIRECTORY, error.message) : this.#onReady(then),
+    );
   }
 
   #goOnFrom(cx: Context, { id: leader, epoch: peerEpoch, zxid }: Copy, epoch: number): void {
@@ -180,7 +195,7 @@ export class Rejoin {
         this.#state.update({ proxyVote: { leader, peerEpoch, zxid } });
         return this.#onReady(then);
       }
-      this.#host.repair.salvage(then, this.#host, (later, recovered) => {
+      this.#host.repair.salvage(then, zxid, this.#host, (later, recovered) => {
         this.#life.onSalvaged(later, recovered);
         this.#onReady(later);
       });

@@ -7,7 +7,7 @@ import type { QuorumView } from "../../quorum/view.ts";
 import type { Origin } from "../../storage/identity.ts";
 import { spanOf } from "../../storage/lineage.ts";
 import type { Copy, IdentifiedCopy } from "./copies.ts";
-import { areForeign, idsOf, isIdentified } from "./copies.ts";
+import { areForeign, holdsData, idsOf, isIdentified } from "./copies.ts";
 import { reportOf } from "./own-report.ts";
 import type { Member } from "./own-state.ts";
 import { assertPossible } from "./own-state.ts";
@@ -110,6 +110,18 @@ export class Situation implements WaitFacts {
   /** What the operator has named with `accept-loss`, on any of the {@link servers}. */
   get commands(): Command[] {
     return this.servers.filter(describesData).flatMap(({ command }) => command ?? []);
+  }
+
+  /** Some member has `recoverFromBestCopy`, and every voter is present. */
+  get mayRecoverUnattended(): boolean {
+    const hasSetting = this.servers.some((server) => describesData(server) && server.recoversUnattended);
+    return hasSetting && this.voterCopies.length === this.view.voters().length;
+  }
+
+  /** The members that are empty, and that are not known to have had data. */
+  get newMembers(): number[] {
+    const empty = this.servers.filter((one) => one.kind !== "apache" && !one.hasAdopted && !holdsData(one.copy));
+    return idsOf(empty.filter((server) => !this.hasLostVolume(server)));
   }
 
   /** An observer may have the only copy, so an empty start waits for it. The wait is bounded, since it has no vote. */

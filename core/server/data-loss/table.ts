@@ -25,6 +25,8 @@ export type Action =
   | { readonly does: "needRepair"; readonly damage: string; readonly isListed: boolean; readonly isSeeded: boolean }
   | { readonly does: "hold"; readonly hold: Hold | undefined }
   | { readonly does: "dropConfig" }
+  /** It stores that the members wait for its missing logs. */
+  | { readonly does: "awaitLogs" }
   /** It accepts `epoch`, and votes for `copy`. If that is its own, it first drops the part that it cannot read. */
   | { readonly does: "goOnFrom"; readonly copy: Copy; readonly epoch: number }
   | { readonly does: "withdrawVote" };
@@ -152,8 +154,15 @@ export const RULES: Readonly<Record<string, MessageRule | CheckRule>> = {
       return commandedCopy(s, s.voterCopies) && { does: "dropConfig" };
     },
   },
+  logsAwaited: {
+    when: "`recoverFromBestCopy` would continue from a copy, but a voter that may have the best one finds none of its logs. The member lacks its own logs.",
+    result:
+      "It waits until its logs are back, or a quorum has its data, or you run `accept-loss`. It does so also after a restart.",
+    onMessage: awaitLogs,
+    onCheck: awaitLogs,
+  },
   lossAccepted: {
-    when: "The member is damaged or empty, and too few voters have their data. You have run `accept-loss`, or some member has `recoverFromBestCopy` and every voter runs.",
+    when: "The member is damaged or empty, and too few voters have their data. You have run `accept-loss`, or some member has `recoverFromBestCopy`, every voter runs, and no logs are awaited.",
     result:
       "It votes for the best copy, and is repaired. If its own damaged data is the best copy, it keeps the readable part, and leads. If the server of that copy stops, the member withdraws its vote.",
     onCheck(s, wait) {
@@ -246,7 +255,9 @@ export function stateAfter(state: OwnState, action: Action): OwnState {
     case "hold":
       return { ...state, hold: action.hold };
     case "dropConfig":
-      return state;
+      return { ...state, hasDroppedConfig: true };
+    case "awaitLogs":
+      return { ...state, step: "writing" };
     case "goOnFrom":
       return { ...state, proxyVote: undefined, step: "writing" };
     case "withdrawVote":
@@ -267,6 +278,13 @@ function holdOnlyForObservers(s: Situation): Action | undefined {
   if (!startedEmpty || s.hasAdopted || s.view.isAlone || !s.isVoter) return undefined;
   const next = s.isDataOnObservers ? "observers" : undefined;
   return next === hold ? undefined : { does: "hold", hold: next };
+}
+
+function awaitLogs(s: Situation): Action | undefined {
+  const { data, state } = s.member;
+  if (data.missingLogs === undefined || data.missingLogs.areAwaited) return undefined;
+  if (!s.isElecting || state.step !== "ready" || state.proxyVote !== undefined) return undefined;
+  return s.mayRecoverUnattended && waitOf(s) === "logsMissing" ? { does: "awaitLogs" } : undefined;
 }
 
 function giveUpForChosen(s: Situation): Action | undefined {

@@ -10,6 +10,7 @@ import { formatJavaDate } from "../../session/dump.ts";
 import { formatCopy } from "../loss-request.ts";
 import type { Copy, IdentifiedCopy } from "./copies.ts";
 import { absentMembers, bestCopy, bestOf, canLead, idsOf, isIdentified, nameOfCopy } from "./copies.ts";
+import { copiesAwaitingLogs } from "./missing-logs.ts";
 import type { WaitFacts, WaitKind, WaitName } from "./waits.ts";
 import { absentVoters, bestVoter, observerAhead, unreadableMembers, WAITS } from "./waits.ts";
 
@@ -110,6 +111,24 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
     const command = voterCommand(facts, directories, copyFlag(bestVoter(facts)!));
     return [[...describeLoss(facts), `Only if that data is gone, run "${command}" on a voter`], START];
   },
+  logsMissing(facts, directories) {
+    const ids = idsOf(copiesAwaitingLogs(facts.view, facts.voterCopies));
+    const { dataDir, dataLogDir = dataDir } = directories;
+    const where = ids.includes(facts.view.myId) ? `on this server, it is ${dataLogDir}` : "the status there names it";
+    const reason = [
+      ...describeLoss(facts),
+      `All transaction logs are missing on ${servers(ids)}`,
+      `Check that the log directory is mounted there: ${where}`,
+      "To keep every write, stop each such server, bring its logs back, and start it",
+    ];
+    const best = bestVoter(facts);
+    if (best === undefined || best.zxid === 0) return [[...reason, describeEmptyStart(facts, directories)], START];
+    return accepting(facts, directories, [
+      ...reason,
+      "Run the command only if those logs are gone for good",
+      `It continues from the copy of server ${best.id}, up to ${formatZxid(best.zxid)}, and gives up any later write`,
+    ]);
+  },
   bestCopy: (facts, directories) =>
     accepting(facts, directories, [
       ...describeLoss(facts),
@@ -198,8 +217,11 @@ function describeCopy(copy: IdentifiedCopy, other: IdentifiedCopy): string {
 function describeLoss(facts: WaitFacts): string[] {
   const abstaining = facts.voterCopies.filter(({ isIntact }) => !isIntact);
   const givenUp = idsOf(abstaining.filter(({ isGivenUp }) => isGivenUp));
-  const lacking = idsOf(abstaining.filter(({ isGivenUp }) => !isGivenUp));
+  const withoutData = idsOf(abstaining.filter(({ isGivenUp }) => !isGivenUp));
+  const empty = withoutData.filter((id) => facts.newMembers.includes(id));
+  const lacking = withoutData.filter((id) => !empty.includes(id));
   const causes = [
+    ...(empty.length === 0 ? [] : [`the directories of ${servers(empty)} are empty, as at a first start`]),
     ...(lacking.length === 0 ? [] : [`data is damaged, missing or replaced on ${servers(lacking)}`]),
     ...(givenUp.length === 0 ? [] : [`the data of ${servers(givenUp)} is intact, but differs from the last leader's`]),
   ];

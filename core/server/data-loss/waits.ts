@@ -7,6 +7,7 @@ import { QuorumConfig } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Copies, Copy } from "./copies.ts";
 import { absentMembers, bestCopy, bestOf, idsOf } from "./copies.ts";
+import { copiesAwaitingLogs } from "./missing-logs.ts";
 import type { Peer } from "./peers.ts";
 
 export interface WaitFacts extends Copies {
@@ -21,6 +22,7 @@ export interface WaitFacts extends Copies {
   readonly seededAhead: number | undefined;
   /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
   readonly lacksPromises: boolean;
+  readonly newMembers: readonly number[];
 }
 
 /**
@@ -43,6 +45,7 @@ export type WaitName =
   | "pendingConfig"
   | "seededAhead"
   | "chosenAbsent"
+  | "logsMissing"
   | "bestCopy"
   | "unreadable"
   | "noDataYet"
@@ -131,6 +134,13 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     cause: "The only data on the running voters was given up for a side that is down.",
     wayOut: `Start the absent members. If their data is gone, [recover from the lost quorum](${linkTo("lostQuorum")}).`,
     applies: (facts) => isQuorumLost(facts) && bestVoter(facts)?.isGivenUp === true && isAnyAbsent(facts),
+  },
+  logsMissing: {
+    kind: "data",
+    says: "All transaction logs are missing on",
+    cause: "A voter that may have the best copy finds none of its logs, as when their disk is not mounted.",
+    wayOut: `[Bring the logs back](${linkTo("missingLogs")}).`,
+    applies: (facts) => isQuorumLost(facts) && copiesAwaitingLogs(facts.view, facts.voterCopies).length > 0,
   },
   bestCopy: {
     kind: "data",

@@ -16,6 +16,7 @@ import type { ZxidDigest } from "../../tree/digest-log.ts";
 import { wchc, wchp, wchs } from "../../watch/dump.ts";
 import type { Watcher } from "../../watch/watch-table.ts";
 import type { ClientLink } from "../clients/connection.ts";
+import { describeAcceptedLoss } from "../data-loss/loss-report.ts";
 import type { ServerStatus } from "./monitor.ts";
 import { connectionLine } from "./connection-line.ts";
 import { formatAverage, metricLines, reportedNodeCount } from "./metrics.ts";
@@ -41,11 +42,12 @@ export function isReadOnly({ mode, refusesWrites }: ServerStatus): boolean {
 }
 
 /** The answer to `srvr why`. */
-function troubleOf({ waiting, refused, config }: WordSource): string {
+function troubleOf({ waiting, refused, acceptedLoss, config }: WordSource): string {
   const lines =
     waiting === undefined ? [] : [`Waiting: ${waiting.reason}`, `Command: ${waiting.command}`, `Name: ${waiting.name}`];
   for (const problem of config.description.unboundPorts?.() ?? []) lines.push(`Warning: ${problem}`);
   if (refused !== undefined) lines.push(`Warning: ${refused}`);
+  if (acceptedLoss !== undefined) lines.push(`Note: ${describeAcceptedLoss(acceptedLoss)}`);
   return lines.map((line) => `${printable(line)}\n`).join("");
 }
 

@@ -165,6 +165,11 @@ export const METRICS: readonly Metric[] = [
   steadyGauge("two_ensembles", "1 while members have the data of two ensembles (not in Apache)", ({ waiting }) =>
     Number(waiting?.kind === "ensemble"),
   ),
+  steadyGauge(
+    "loss_accepted_timestamp_seconds",
+    "Unix time of the last accepted loss of data, or 0 (not in Apache)",
+    ({ acceptedLoss }) => Math.floor((acceptedLoss?.time ?? 0) / 1000),
+  ),
   steadyGauge("files_incomplete", "1 while lost files are not written again (not in Apache)", ({ lacksFiles }) =>
     Number(lacksFiles === true),
   ),

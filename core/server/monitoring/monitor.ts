@@ -12,6 +12,7 @@ import { directorySizes } from "../../storage/listing.ts";
 import type { ClientLink } from "../clients/connection.ts";
 import type { ClientPort, ServerMode, WordAnswer } from "../clients/port.ts";
 import { LATER } from "../clients/port.ts";
+import type { LossRecord } from "../../storage/loss-record.ts";
 import type { Waiting } from "../data-loss/wait-messages.ts";
 import { answerWord, isWhitelisted } from "./four-letter-words.ts";
 import { ResourceWarnings } from "./resources.ts";
@@ -30,6 +31,8 @@ export interface ServerFacts {
   readonly waiting?: Waiting | undefined;
   /** @internal The refusals between a member that serves and others. While it waits, they are in its reason. */
   readonly refused?: string | undefined;
+  /** @internal The last loss of data that the ensemble has accepted. */
+  readonly acceptedLoss?: LossRecord | undefined;
   /** Another process has changed files that a restart needs, and they are not repaired yet. */
   readonly lacksFiles?: boolean;
   /** @internal A single server answers reads only, because of its storage. Its mode stays `standalone`. */

@@ -63,6 +63,9 @@ export class PeerElectionHost implements ElectionHost {
     loss.onHeard(cx);
     return screened;
   }
+  mayBeNew(id: number): boolean {
+    return this.#life.rejoin.situation().newMembers.includes(id);
+  }
   onNewerConfig(cx: Context, config: QuorumConfig, n?: Notification): boolean {
     const theirs = decodeProvenance(n);
     // Versions do not order the configurations of two histories.
@@ -79,6 +82,7 @@ export class PeerElectionHost implements ElectionHost {
   onElected(cx: Context, vote: Vote): void {
     if (this.#life.electingSince === Infinity) return;
     this.#parts.stats.observe("election_time", cx.now - this.#life.electingSince);
+    this.#life.loss.onElected(cx, vote);
     this.#life.takeRole(cx, vote);
   }
   onVoterLooks(cx: Context): void {

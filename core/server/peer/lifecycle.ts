@@ -42,6 +42,7 @@ import { RoleState } from "../role-state.ts";
 import type { EndedRole } from "../role-waits.ts";
 import type { PeerParts } from "./parts.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
+import { StopMark } from "./stop-mark.ts";
 
 /** The member as its roles and its election see it. */
 export interface PeerHosts {
@@ -69,6 +70,7 @@ export class PeerLifecycle {
   readonly #parts: PeerParts;
   readonly #membership: Membership;
   readonly #prng: Prng;
+  readonly #stopMark: StopMark;
   #roleCount = 0;
   #unavailableSince: Millis = 0;
   /** A snapshot after a start shortens the next replay, and one after SNAP replaces a fuzzy snapshot. */
@@ -81,6 +83,7 @@ export class PeerLifecycle {
     this.#parts = parts;
     this.#membership = parts.membership;
     this.#prng = this.rolePrng = prng;
+    this.#stopMark = new StopMark(parts);
     this.hosts = createHosts(this);
     this.backoff = new ElectionBackoff(parts.ensemble, parts.config.tickTime, parts.bugs);
     this.election = new Election(this.hosts.election, prng.fork("election"), parts.bugs);
@@ -157,6 +160,9 @@ export class PeerLifecycle {
       return result;
     }
     const recovered = yield* epochs.load(io, recovery());
+    // An interrupted salvage has removed currentEpoch. Without it, the others would take the data for seeded.
+    if (lineage.salvagedTo !== undefined && repair.isNeeded && epochs.current === 0)
+      yield* epochs.resume(io, repair.surviving);
     // The configuration in the tree is the one that this directory last ran with. A single server's tree has none.
     const logged = configIn(recovered.tree);
     const isClone = logged !== undefined && logged.voters.length > 0 && !sharesAddress(logged, view.current);
@@ -409,6 +415,8 @@ export class PeerLifecycle {
     if (!this.#finishDiskWork(cx, settling)) return;
     if (next.kind === "stop") this.files.requestLast();
     if (this.files.isPending) return next.kind === "stop" ? this.#halt(cx) : undefined;
+    const hasOwnFiles = !settling.wasInstalling && this.files.restored.length === 0;
+    if (next.kind === "stop" && hasOwnFiles && !this.#stopMark.finish(cx, this.recovered.log.durableZxid)) return;
     for (const proposal of bugs.skipFastForward ? [] : unapplied) {
       if (proposal.request.zxid > durableAtEnd && bugs.logOutlivesRole) continue;
       this.beforeApply(proposal);

@@ -212,6 +212,7 @@ export class PeerActor implements Actor, PortServer {
       view: this.view,
       waiting: withRestore(waiting, files.restored, this.config.description),
       refused: isServing ? describeRefusals(contacts.refusals.filter(({ kind }) => kind !== "protocol")) : undefined,
+      acceptedLoss: this.#parts.lineage.loss,
       lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,
       servingSince: active?.kind === "serving" ? active.since : undefined,

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { finishRewrite } from "../../../core/storage/history-rewrite.ts";
+import { listHistory } from "../../../core/storage/listing.ts";
 import { readRemains } from "../../../core/storage/remains.ts";
 import { noteRepair, setHistoryAside, UnfinishedRepair } from "../../../core/storage/repair-files.ts";
 import type { EventHost } from "../../support/disk-jobs.ts";
@@ -46,7 +47,9 @@ test("repair: the remains of a damaged history give a lower bound for its last z
   history.writeMany(2);
   const files = history.files();
   const remains = (disk: EventHost, tree?: typeof history.tree) =>
-    runJob(disk, (io) => readRemains(io, configWith(), tree));
+    runJob(disk, function* (io) {
+      return yield* readRemains(io, configWith(), tree, yield* listHistory(io));
+    });
   expect(remains(diskOf({ "snapshot.0": "x" }))).toBeUndefined();
   expect(remains(diskOf({ "snapshot.5": "x", "log.1": "x" }))).toEqual({ reached: 5 });
   expect(remains(diskOf({}, files), newTree())).toEqual({ reached: 3, since: 500 });

@@ -99,7 +99,7 @@ class Trial {
       const readable = this.ensemble.running.filter(
         (one) => one.id !== OBSERVER && !one.situation.isForeign(decodePeer(leader.id, leader.notification)),
       );
-      const best = Math.max(...readable.map(({ disk }) => disk.writes.at(-1)?.zxid ?? 0));
+      const best = Math.max(...readable.map(({ disk }) => disk.missingLogs?.reached ?? disk.writes.at(-1)?.zxid ?? 0));
       if ((leader.disk.writes.at(-1)?.zxid ?? 0) < best)
         throw new Error(`server ${leader.id} leads without the best copy`);
       this.acknowledged = new Set(leader.disk.writes);

@@ -58,6 +58,7 @@ class Server {
     const history = decodeHistory({ currentEpoch: current, seededEpoch, lastZxid: last, surviving });
     const data = Object.assign(history, {
       acceptedEpoch: accepted,
+      missingLogs: this.disk.missingLogs,
       origin,
       spans,
       joined,
@@ -223,6 +224,7 @@ export class Ensemble {
       Object.assign(disk, { isGivenUp: true, openChoice: undefined });
       if (!server.member.data.hasAdopted) change.step = "asking";
     } else if (action.does === "awaitChoice") disk.openChoice = action.choice;
+    else if (action.does === "awaitLogs") disk.missingLogs = { ...disk.missingLogs, areAwaited: true };
     else if (action.does === "needRepair") {
       if (!action.isSeeded) disk.damage = action.damage;
       change.step = "asking";
@@ -246,7 +248,7 @@ export class Ensemble {
 
   #salvage(disk, last: number): void {
     Object.assign(disk, { last, current: Math.max(1, disk.current, epochOf(last)), isGivenUp: false });
-    disk.damage = disk.openChoice = disk.seededEpoch = undefined;
+    disk.damage = disk.openChoice = disk.seededEpoch = disk.missingLogs = undefined;
     if (last === 0) Object.assign(disk, { identity: undefined, spans: [] });
   }
 

@@ -26,6 +26,7 @@ function adviceFor({ voters = [], observers = [], contested = [], ...facts }, my
     voterCopies: voters,
     observerCopies: observers,
     contestedCopies: contested,
+    newMembers: [],
     dataDir: "/data",
     ...facts,
   };
