@@ -20,6 +20,14 @@ function serve(servers: readonly string[], count: number): ProcedureStep[] {
   ];
 }
 
+function mountAfterWait(server: string): ProcedureStep[] {
+  return [
+    { op: "stop", servers: [server], after: 1500 },
+    { op: "mountLogs", servers: [server] },
+    { op: "start", servers: [server] },
+  ];
+}
+
 const FIRST_HISTORY: readonly ProcedureStep[] = [
   { op: "configure", servers: THREE, members: THREE },
   ...serve(THREE, 4),
@@ -279,6 +287,29 @@ export const PROCEDURES: readonly NamedScenario[] = [
     shows: ["SNAP"],
     never: ["history set aside"],
     mutant: "other-history-deleted",
+  },
+  {
+    scenario: scenario({
+      name: "logs-mounted-late",
+      about: "All members start without their log disks, and wait. The first disk to return lacks the last writes.",
+      ensemble: { recoverFromBestCopy: true, syncLimit: 2 },
+      procedure: {
+        kind: "lost-quorum",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "kill", servers: OLD },
+          { op: "write", servers: OTHERS, count: 4 },
+          { op: "kill", servers: OTHERS },
+          { op: "unmountLogs", servers: THREE },
+          { op: "start", servers: THREE },
+          ...mountAfterWait("server1"),
+          ...mountAfterWait("server2"),
+          { op: "awaitLeader", servers: THREE, keeps: "all" },
+        ],
+      },
+    }),
+    shows: ["repaired from a leader"],
+    never: ["loss accepted"],
   },
   {
     scenario: scenario({

@@ -55,7 +55,7 @@ const TABLE = {
   ],
   R5: [
     "accepted losses keep the best copy",
-    "With recoverFromBestCopy, a member accepts a loss only if every voter has run and the undamaged voters are no quorum. Every committed write on an undamaged voter survives, and the servers agree afterwards.",
+    "With recoverFromBestCopy, a member accepts a loss only if every voter has run and the undamaged voters are no quorum. It never continues from a copy whose logs are all missing. Every committed write on an undamaged voter survives, the servers agree afterwards, and each has a record of the loss.",
   ],
   B1: [
     "restores take effect once",

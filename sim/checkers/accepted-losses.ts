@@ -7,6 +7,8 @@ import type { DiskOutcome, RoleName, ServerMark, SyncMode } from "../../core/act
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../core/server/loss-request.ts";
+import { LINEAGE_FILE } from "../../core/storage/files.ts";
+import { parseLoss } from "../../core/storage/loss-record.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import type { Finding, ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
@@ -37,6 +39,8 @@ class Member {
   damagedUntil = -1;
   /** A SNAP is replacing all files that a fault may have damaged. */
   isReceiving = false;
+  /** It has started without any of the logs that its marks show. */
+  lacksLogs = false;
 }
 
 /** From an accepted loss until the next leader is established. */
@@ -71,6 +75,8 @@ export class AcceptedLosses implements Checker {
   #committed: number[] = [];
   #newestEpoch = 0;
   #recovery: Recovery | undefined;
+  /** The last leader that was established without some committed txn. */
+  #rollback: { readonly epoch: number; readonly tip: number } | undefined;
   #hasCommand = false;
   #now = 0;
 
@@ -114,8 +120,13 @@ export class AcceptedLosses implements Checker {
 
   onRecovered(host: string, zxid: number): void {
     const member = this.#members.of(host);
+    // A running member recovers a second time when it salvages its history.
+    const hasSalvaged = member.ranUntil === Infinity && zxid >= 0;
+    if (hasSalvaged && member.lacksLogs && !this.#hasCommand)
+      this.#setup.report("R5", finding`${{ server: host }} continues without its missing logs, and without a command`);
     member.startedAt = ++this.#now;
     member.ranUntil = Infinity;
+    member.lacksLogs = zxid < 0 && this.#setup.disks.missingLogsOf(host) !== undefined;
     // A write that a power loss has torn can look like corruption.
     if (zxid < 0 && this.#setup.disks.hasTornLog(host)) this.noteDamage(host);
     this.#noteLateDamage(host);
@@ -141,7 +152,20 @@ export class AcceptedLosses implements Checker {
     if (epoch === 0 || role === "readonly") return;
     const member = this.#members.of(host);
     if (member.isReceiving) member.damagedUntil = Math.min(member.damagedUntil, ++this.#now);
+    member.lacksLogs = false;
     this.#acceptances.delete(host);
+    this.#checkRecord(host, epoch);
+  }
+
+  /** A member that begins to serve has a record of lost commits on its disk, and none without an accepted loss. */
+  #checkRecord(host: string, epoch: number): void {
+    const { disks, report } = this.#setup;
+    const record = parseLoss(disks.textOf(host, LINEAGE_FILE));
+    if (record !== undefined && this.premises === 0 && !this.#hasCommand)
+      report("R5", finding`${{ server: host }} records a loss of data that no member has accepted`);
+    if (epoch !== this.#rollback?.epoch || disks.removals.open.has(host)) return;
+    if (record === undefined || record.zxid > this.#rollback.tip)
+      report("R5", finding`${{ server: host }} serves after a loss of committed writes, without a record of it`);
   }
 
   onAdopted(_host: string, epoch: number): void {
@@ -182,6 +206,7 @@ export class AcceptedLosses implements Checker {
         const leads = finding`${{ server: host }} leads after an accepted loss without the committed ${{ zxid }}`;
         report("R5", finding`${leads}, which was on the undamaged ${{ host: voter }}`);
       }
+      if (this.#committed.some((zxid) => contains(tip, zxid) === false)) this.#rollback = { epoch, tip };
       this.#committed = this.#committed.filter((zxid) => contains(tip, zxid) !== false);
       if (epoch > recovery.epoch) this.#endRecovery();
     }

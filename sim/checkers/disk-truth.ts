@@ -6,6 +6,7 @@
 import type { DiskOutcome, FileName, ServerMark } from "../../core/actor.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
 import { baseNameOf, LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
+import { marksIn } from "../../core/storage/history-marks.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
@@ -166,6 +167,15 @@ export class DiskTruth implements Checker {
   lastOf(host: string): number {
     const files = [...this.#servers.of(host).files.values()];
     return Math.max(0, ...files.map(({ parsed, entries }) => parsed.snapshot ?? entries.at(-1)?.zxid ?? 0));
+  }
+  /** The zxid of its newest mark, if the disk has snapshots and no log, and the marks show that it had one. */
+  missingLogsOf(host: string): number | undefined {
+    const files = Array.from(this.#filesOf(host), ([name]) => this.#names.of(name));
+    const snapshots = files.flatMap(({ snapshot }) => snapshot ?? []);
+    if (snapshots.length === 0 || files.some(({ isLog }) => isLog)) return undefined;
+    const marks = marksIn(files.map(({ name }) => ({ name: name.replace("data/version-2/", ""), size: 0 })));
+    const newest = Math.max(...marks.map(({ zxid }) => zxid));
+    return marks.some(({ isOfLog }) => isOfLog) || newest > Math.max(...snapshots) ? newest : undefined;
   }
   snapshotOf(host: string): number {
     return this.#servers.of(host).snapshot;

@@ -252,6 +252,7 @@ function resizeByReconfig(draft: ProcedureDraft): Result {
 
 /** A majority, or all, lose their data. `accept-loss` or `recoverFromBestCopy` ends the survivors' wait. */
 function lostQuorum(draft: ProcedureDraft): Result {
+  if (draft.prng.fork("mounts").chance(1, 3)) return missingMounts(draft);
   const servers = drawServers(draft);
   const order = draft.shuffled(servers);
   const lost = order.splice(0, (servers.length >> 1) + 1);
@@ -287,6 +288,35 @@ function lostQuorum(draft: ProcedureDraft): Result {
     draft.startInAnyOrder(order);
   }
   draft.awaitLeader(servers, { ...outcome, keeps: "best" });
+  return { servers };
+}
+
+/** The members start before their log disks are mounted, but for some that lag. The operator mounts the disks in turn. */
+function missingMounts(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const lagging = draft.shuffled(servers).slice(0, draft.prng.below(1 + (servers.length >> 1)));
+  const current = without(servers, lagging);
+  const unmounted = draft.rarely(2) ? current : servers;
+  // Without forceSync a server keeps no marks.
+  draft.config = { forceSync: true };
+  draft.ensemble = { recoverFromBestCopy: true, autoRepair: true };
+  draft.create(servers);
+  draft.stop(lagging);
+  draft.write(current);
+  // Only a graceful stop shows that a member is ahead of an intact one (limit: rollback).
+  if (unmounted === current) draft.add({ op: "stop", servers: current });
+  else draft.stop(current);
+  draft.begin();
+  draft.add({ op: "unmountLogs", servers: unmounted });
+  draft.startInAnyOrder(servers);
+  draft.add({ op: "awaitReason", servers, after: 1000, keeps: "all" });
+  // A quorum repairs the rest.
+  for (const server of draft.shuffled(unmounted).slice(servers.length >> 1)) {
+    draft.add({ op: draft.rarely(3) ? "kill" : "stop", servers: [server], after: pick(draft.prng, [0, 700]) });
+    draft.add({ op: "mountLogs", servers: [server] });
+    draft.add({ op: "start", servers: [server] });
+  }
+  draft.awaitLeader(servers, { keeps: "all" });
   return { servers };
 }
 

@@ -3,6 +3,7 @@
  * functions in phases/ advance it.
  */
 import type { Millis } from "../../core/actor.ts";
+import { packZxid } from "../../core/base/zxid.ts";
 import type { PeerActor } from "../../core/server/peer/peer.ts";
 import { votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
@@ -242,15 +243,27 @@ export class EnsembleRun {
   }
 
   /** With `recoverFromBestCopy`, voters that all run need no operator if one of them has an undamaged copy. */
-  #mustAcceptLoss(): boolean {
+  #mustAcceptLoss(usable: readonly string[]): boolean {
     const { losses, voters, truth, repairs } = this.checkers;
     if (this.scenario.ensemble.recoverFromBestCopy !== true || this.faulty.length > 0) return false;
     // Only an operator chooses between two histories. Data without epochs may be another one.
     if (repairs.withoutEpochs.size > 0 || this.ensemble.names.some((host) => truth.hasGivenUpHistory(host)))
       return false;
+    if (this.#mayAwaitLogs(usable)) return false;
     return voters.current.voters.some(
       (host) => losses.committedOn(host) > 0 && !voters.current.weightless?.includes(host),
     );
+  }
+
+  /** A voter finds none of its logs, and no undamaged voter is known to have the best copy (limit: waits-for-data). */
+  #mayAwaitLogs(usable: readonly string[]): boolean {
+    const { truth, voters } = this.checkers;
+    const candidates = voters.current.voters.filter((host) => !voters.current.weightless?.includes(host));
+    const reachOf = (host: string): number =>
+      Math.max(packZxid(truth.epochOf(host, "currentEpoch"), 0), truth.lastOf(host), truth.missingLogsOf(host) ?? 0);
+    const furthest = Math.max(...candidates.map(reachOf));
+    const isBestUsable = candidates.some((host) => usable.includes(host) && reachOf(host) === furthest);
+    return !isBestUsable && candidates.some((host) => truth.missingLogsOf(host) !== undefined);
   }
 
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
@@ -260,7 +273,10 @@ export class EnsembleRun {
     const waiting = [...repairs.waiting, ...repairs.withoutEpochs];
     if (!waiting.some((host) => truth.mayBeDamaged(host))) return false;
     const usable = this.ensemble.names.filter((host) => !waiting.includes(host) && !this.faulty.includes(host));
-    if (!this.checkers.voters.current.isQuorum(new Set(usable))) return !this.#mustAcceptLoss();
+    if (!this.checkers.voters.current.isQuorum(new Set(usable))) return !this.#mustAcceptLoss(usable);
+    // Later txns on a voter without epochs leave the choice to an operator (limit: waits-for-data).
+    const isAhead = (host: string): boolean => usable.every((one) => truth.lastOf(host) > truth.lastOf(one));
+    if ([...repairs.withoutEpochs].some(isAhead)) return true;
     // A reconfiguration that is logged and not committed needs a quorum of its voters too. The damaged ones may not know it.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);
     return pending.some((voters) => !voters.isQuorum(new Set(usable)));

@@ -402,6 +402,7 @@ const PROCEDURE: Keys = {
     "- `restore`: the operator replaces the data with a `part` of the backup of `from` (default: its own): a",
     "  `snapshot`, the `history` (snapshots and logs) or the `directory`.",
     "- `empty`, `damage`: the operator replaces the volumes with empty ones; flips a bit in every snapshot.",
+    "- `unmountLogs`, `mountLogs`: the operator takes all transaction logs away; puts them back in place of any new ones.",
     "- `write`: the operator has a client create `count` nodes; with `every`, one per that many milliseconds,",
     "  during the next steps.",
     "- `reconfig`: the operator makes the servers the voters, and waits until their files say so; needs",

@@ -17,6 +17,8 @@ export type BackupPart = (typeof BACKUP_PARTS)[number];
 
 type Action =
   | { readonly op: "start" | "stop" | "kill" | "empty" | "damage" | "backup" }
+  /** Takes the logs away, and brings them back. What the server has logged meanwhile is hidden by the mount. */
+  | { readonly op: "unmountLogs" | "mountLogs" }
   /** `keeps`: a server that serves meanwhile has all acknowledged writes. */
   | { readonly op: "awaitReason"; readonly keeps?: "all" }
   /** Runs the `vivarium data accept-loss` that each of `servers` named at its last `awaitReason`, if it named one. */
@@ -70,7 +72,18 @@ export const procedureSchema: Schema<Procedure> = exactly({
   steps: v.array(
     v.variant("op", [
       exactly({
-        op: oneOf(["start", "stop", "kill", "empty", "damage", "backup", "acceptLoss", "reconfig"]),
+        op: oneOf([
+          "start",
+          "stop",
+          "kill",
+          "empty",
+          "damage",
+          "unmountLogs",
+          "mountLogs",
+          "backup",
+          "acceptLoss",
+          "reconfig",
+        ]),
         ...COMMON,
       }),
       exactly({ op: v.literal("awaitReason"), ...COMMON, keeps: v.exactOptional(v.literal("all")) }),
@@ -93,6 +106,7 @@ export function* problemsOfSteps({ steps, clones = [] }: Procedure, all: readonl
   if (unknown(clones) !== undefined)
     yield `procedure.clones: there is no ${unknown(clones)}; there are ${all.join(", ")}`;
   const last = { configure: new Set<string>(), backup: new Set<string>(), start: new Set<string>() };
+  const unmounted = new Set<string>();
   for (const [i, step] of steps.entries()) {
     const { op, servers } = step;
     const where = `procedure.steps.${i}`;
@@ -105,10 +119,13 @@ export function* problemsOfSteps({ steps, clones = [] }: Procedure, all: readonl
       if (op === "start" && !last.configure.has(name)) yield `${where}: "configure" ${name} before it starts`;
       if (step.op === "restore" && !last.backup.has(step.from ?? name))
         yield `${where}: there is no backup of ${step.from ?? name}`;
-      if (["configure", "empty", "damage", "restore"].includes(op) && last.start.has(name))
+      if (["configure", "empty", "damage", "restore", "unmountLogs", "mountLogs"].includes(op) && last.start.has(name))
         yield `${where}: "stop" or "kill" ${name} before its files change`;
       if (["write", "reconfig", "awaitLeader", "awaitReason", "acceptLoss"].includes(op) && !last.start.has(name))
         yield `${where}: "start" ${name} first`;
+      if (op === "mountLogs" && !unmounted.delete(name)) yield `${where}: the logs of ${name} are mounted already`;
+      if (op === "unmountLogs" && unmounted.has(name)) yield `${where}: the logs of ${name} are not mounted`;
+      if (op === "unmountLogs") unmounted.add(name);
       if (op === "stop" || op === "kill") last.start.delete(name);
       else if (op === "configure" || op === "backup" || op === "start") last[op].add(name);
     }
@@ -133,6 +150,10 @@ export function formatStep(step: ProcedureStep): string | undefined {
       return `empties the volumes of ${servers}`;
     case "damage":
       return `finds the snapshots of ${servers} corrupt`;
+    case "unmountLogs":
+      return `unmounts the logs of ${servers}`;
+    case "mountLogs":
+      return `mounts the logs of ${servers}`;
     case "backup":
       return `backs up ${servers}`;
     case "configure":

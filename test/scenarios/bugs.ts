@@ -29,6 +29,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     "isDamaged = «!history.isLoaded»",
     "false",
   ),
+  "logs-mounted-late": patch("H4", "core/server/data-loss/missing-logs.js", "|| «areAwaited»", "false"),
   "empty-voters-beside-an-observer": patch("H4", "core/server/data-loss/table.js", "s.isDataOnObservers", "false"),
   "unattended-recovery-beside-an-observer": patch(
     "H4",

@@ -60,6 +60,15 @@ export function replaceData(disk: Disk, files: Files): void {
   for (const [name, bytes] of files) disk.put(name, bytes);
 }
 
+/** Returns the logs that `disk` had. */
+export function exchangeLogs(disk: Disk, logs: Files): Files {
+  disk.flush();
+  const before = currentFiles(disk).filter(([name]) => LOG.test(name));
+  for (const [name] of before) disk.put(name, undefined);
+  for (const [name, bytes] of logs) disk.put(name, bytes);
+  return before;
+}
+
 export function withCorruptSnapshots(files: Files): Files {
   return files.map(([name, bytes]) => [name, SNAPSHOT.test(name) ? corrupted(name, bytes) : bytes]);
 }

@@ -6,7 +6,7 @@ import type { Scenario } from "../../scenario/scenario.ts";
 import type { Step } from "../../workload/steps.ts";
 import { awaitLeader, awaitReason, repeatCommand } from "./await-steps.ts";
 import type { Files } from "./files.ts";
-import { currentFiles, replaceData, withCorruptSnapshots } from "./files.ts";
+import { currentFiles, exchangeLogs, replaceData, withCorruptSnapshots } from "./files.ts";
 import { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 import { formatStep } from "../../scenario/procedure.ts";
@@ -66,6 +66,10 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
     case "damage":
       for (const server of servers) replace(run, server, withCorruptSnapshots(filesOf(server)));
       return servers.forEach((server) => run.checks.damaged(server));
+    case "unmountLogs":
+      return servers.forEach((server) => run.unmounted.set(server, mount(run, server, [])));
+    case "mountLogs":
+      return servers.forEach((server) => mount(run, server, run.unmounted.get(server) ?? []));
     case "restore":
       if (step.part !== "directory") for (const server of servers) run.seeded.add(server);
       for (const server of servers)
@@ -116,6 +120,15 @@ function replace(run: ProcedureRun, server: string, files: Files): void {
   run.histories.forgetDisk(server);
   if (files.length === 0) run.emptied.add(server);
   else run.emptied.delete(server);
+}
+
+/** Returns the logs that the server no longer sees. */
+function mount(run: ProcedureRun, server: string, logs: Files): Files {
+  const hidden = exchangeLogs(run.world.host(server).disk, logs);
+  run.truth.reread(server, true);
+  run.histories.forgetDisk(server);
+  run.checks.damaged(server);
+  return hidden;
 }
 
 function write(run: ProcedureRun, servers: readonly string[], count: number, every: number | undefined): void {

@@ -70,14 +70,19 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
   const trials = {
     "a voter is down": [
       losing([crashAt(500, "server1", { down: 1900 }), ...shortened], rolling),
-      patch("R5", ACCEPTANCE, "voterCopies.length === view.voters().length", "true"),
+      patch(
+        "R5",
+        "core/server/data-loss/situation.js",
+        "this.voterCopies.length === this.view.voters().length",
+        "true",
+      ),
     ],
     "the undamaged voters are a quorum": [
       losing([crashAt(0, "server4", { down: 2400 })], { observers: 1 }),
       {
         violates: "R5",
         edits: [
-          { file: "core/server/data-loss/table.js", find: 'hold === "members" && s.hasHeardAll', replace: "false" },
+          { file: "core/server/data-loss/table.js", find: '=== "members" && «s.hasHeardAll»', replace: "false" },
           { file: ACCEPTANCE, find: "|| «mayElectWithNewVoters(s)»", replace: "false" },
         ],
       },
@@ -104,7 +109,12 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
       losing([crashAt(500, "server1", { down: 1900 }), wipe("server2"), shortened[1]], {
         config: { ...rolling.config, reconfigEnabled: true },
       }),
-      patch("R5", ACCEPTANCE, "bestCopy(view, voterCopies) : «undefined»", "bestCopy(view, voterCopies)"),
+      patch(
+        "R5",
+        "core/server/data-loss/situation.js",
+        "this.voterCopies.length === this.view.voters().length",
+        "true",
+      ),
     ],
     "a voter does not rejoin after commits are lost": [
       losing([LAGGING, ...MAJORITY]),
@@ -114,6 +124,21 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
         "if («isExcluded(s, peer)»)",
         "s.view.myId === 3 && s.needsRepair",
       ),
+    ],
+    "a member continues without its logs": [
+      losing(
+        [1, 2, 3].map((id) => lose(`server${id}`, "logs")),
+        { config: { snapCount: 2 } },
+      ),
+      patch("R5", "core/server/data-loss/missing-logs.js", "missingLogs === undefined", "true"),
+    ],
+    "the leader keeps no record": [
+      losing([LAGGING, ...MAJORITY]),
+      patch("R5", "core/server/data-loss/loss-report.js", "&& «needsProxyVotes(s, vote)»", "false"),
+    ],
+    "an ordinary election is recorded": [
+      losing([]),
+      patch("R5", "core/server/data-loss/loss-report.js", "&& «needsProxyVotes(s, vote)»", "true"),
     ],
     "the setting is off": [
       losing(MAJORITY, { ensemble: {} }),

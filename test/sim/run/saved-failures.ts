@@ -49,7 +49,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: {
       violates: "R5",
       edits: [
-        { file: "core/server/data-loss/table.js", find: 'hold === "members" && s.hasHeardAll', replace: "false" },
+        { file: "core/server/data-loss/table.js", find: '=== "members" && «s.hasHeardAll»', replace: "false" },
         NEW_VOTERS,
       ],
     },
@@ -64,6 +64,11 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   // An empty voter keeps waiting for the voter that has the data.
   "empty-voter-passes-on-a-list-of-joined-voters": {
     bug: patch("R4", "core/server/data-loss/peers.js", "report?.currentEpoch ?? 0", "report?.joined.length ?? 0"),
+  },
+  // The others must not take a copy without currentEpoch for seeded data.
+  "best-copy-crashes-in-its-salvage": {
+    bug: patch("L1", "core/server/peer/lifecycle.js", "lineage.salvagedTo !== undefined", "false"),
+    reaches: "loss accepted",
   },
   // The salvaged tree has effects of lost txns, so a DIFF would give a lagging member another tree.
   "best-copy-ends-inside-its-snapshot": {
