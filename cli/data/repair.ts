@@ -1,5 +1,5 @@
 /** `vivarium data repair`: repairs a stopped server's files. Lists the lost writes, asks, and keeps the originals. */
-import { DamageError } from "../../core/storage/damage.ts";
+import { DamageError, GapInMarksOnly } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "../../core/storage/repair-files.ts";
@@ -41,7 +41,7 @@ export async function repair(config: ServeConfig, hasPeers: boolean, options: Re
     await say(`Recovery fails: ${dryRun.message}.`);
     return await (hasPeers && !options.local
       ? repairFromLeader(config, dryRun, options)
-      : repairLocally(config, hasPeers, options));
+      : repairLocally(config, dryRun, hasPeers, options));
   } finally {
     for (const lock of locks) releaseDirectory(lock);
   }
@@ -60,7 +60,12 @@ async function repairFromLeader(config: ServeConfig, damage: DamageError, option
   return true;
 }
 
-async function repairLocally(config: ServeConfig, hasPeers: boolean, options: RepairOptions): Promise<boolean> {
+async function repairLocally(
+  config: ServeConfig,
+  damage: DamageError,
+  hasPeers: boolean,
+  options: RepairOptions,
+): Promise<boolean> {
   const plan = planSalvage(config);
   const { after, removed, lengths } = plan;
   if (after === undefined && !hasPeers) {
@@ -74,14 +79,19 @@ async function repairLocally(config: ServeConfig, hasPeers: boolean, options: Re
     `The server would start ${after ? `with ${after.nodes} nodes at zxid ${hex(after.zxid)}` : "with no data"}.`,
   );
   for (const warning of after?.warnings ?? []) await say(`It would log: ${warning}`);
-  await printLostWrites(config, plan);
+  const keepsAllLogs = damage instanceof GapInMarksOnly;
+  if (keepsAllLogs) await say("Every write in the logs would be kept.");
+  await printGaps(plan);
+  if (!keepsAllLogs) await printLostWrites(config, plan);
   if (hasPeers)
     await say(
       "It would vote without those writes. The ensemble keeps only those that its next leader has: a write that is " +
         "now only on a member that is down would be lost, also when that member returns.",
     );
-  else await say("New writes will reuse their zxids, which matters if clients use zxids as fencing tokens.");
-  if (!(await confirm("Give these writes up?", options))) return false;
+  else if (!keepsAllLogs)
+    await say("New writes will reuse their zxids, which matters if clients use zxids as fencing tokens.");
+  if (!(await confirm(keepsAllLogs ? "Go on without the missing transactions?" : "Give these writes up?", options)))
+    return false;
   const now = runJobWriting(config, timeForAside);
   runJobWriting(config, (io) => salvage(io, () => recoveryOf(io, config), now));
   if (hasPeers) runJobWriting(config, (io) => letVote(io, startConfig(config)));
@@ -89,6 +99,16 @@ async function repairLocally(config: ServeConfig, hasPeers: boolean, options: Re
     `Repaired. Any snapshot or log that was given up is in set-aside.${now}, beside version-2. Start the server.`,
   );
   return true;
+}
+
+async function printGaps({ gaps }: SalvagePlan): Promise<void> {
+  if (gaps.length === 0) return;
+  const ranges = gaps.map(({ from, to }) => `${hex(from)} to ${hex(to)}`).join(", ");
+  await say(`No log has the zxids ${ranges}, but the tree matches a digest that was recorded after them.`);
+  await say(
+    "If those zxids were used, these may be missing: the opening and closing of sessions, changes below /zookeeper " +
+      "such as quotas, and writes that later ones have replaced. A missing session loses its ephemeral nodes.",
+  );
 }
 
 async function printLostWrites(config: ServeConfig, { removed, lengths, after }: SalvagePlan): Promise<void> {

@@ -6,7 +6,7 @@
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf, formatZxid, nextZxid, packZxid, ZXID_ZERO } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { DamageError } from "./damage.ts";
+import { DamageError, GapInMarksOnly } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain } from "./disk-runner.ts";
 import { storedCurrentEpoch } from "./epochs.ts";
@@ -35,8 +35,26 @@ export function* checkComplete(io: DiskIo, config: ServerConfig, files: Layout, 
   if (loaded !== undefined && replay.jumps.length === 0) return;
   const spans = yield* Lineage.spansIn(io, files.data);
   if (loaded === undefined) checkBeginning(config, marksIn(files.data), spans, replay.firstReplayed!);
-  const gap = replay.jumps.find((jump) => hasLostTxns(config, files, spans, jump));
-  if (gap !== undefined) throw gap.report;
+  const gaps = replay.jumps.filter((jump) => hasLostTxns(config, files, spans, jump));
+  const cut = gaps.find((gap) => !mayKeepLaterTxns(config, spans, history, gap));
+  if (cut !== undefined) throw cut.report;
+  const [gap] = gaps;
+  if (gap === undefined) return;
+  const before = marksIn(files.data).filter(({ zxid }) => zxid < gap.zxid);
+  throw new GapInMarksOnly(
+    gap.report.message,
+    { kind: "files", files: before.map(({ file }) => file) },
+    tree.lastProcessedZxid,
+  );
+}
+
+/**
+ * A digest after the gap must have been compared, and none may differ. A member keeps no such txns: another member may have
+ * those of the gap, and the two would then differ at the same zxid.
+ */
+function mayKeepLaterTxns(config: ServerConfig, spans: Spans, { replay }: History, { last, zxid }: Jump): boolean {
+  if (config.ensemble !== undefined || hasTxnsBetween(spans, last, zxid, 0)) return false;
+  return replay.lastMatchAt >= zxid && replay.digestMismatches === 0;
 }
 
 function* checkEmpty(io: DiskIo, config: ServerConfig, { data }: Layout): DiskJob {

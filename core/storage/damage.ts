@@ -27,6 +27,9 @@ export class DamageError extends StorageError {
 /** A log does not continue the one before it. A power loss leaves that if the end of that one was never synced. */
 export class GapBetweenLogs extends DamageError {}
 
+/** Only a single server's marks show a gap, and the digests after it match. A salvage gives up marks, and no txn. */
+export class GapInMarksOnly extends DamageError {}
+
 const DAMAGE_ADVICE =
   'Run "vivarium data repair" with the zoo.cfg or data directory of this server: it says what it would do, and asks before it changes anything';
 

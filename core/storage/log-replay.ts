@@ -94,6 +94,8 @@ export class LogReplay {
   txnsReplayed = 0;
   digestMismatches = 0;
   firstMismatchAt: Zxid = ZXID_ZERO;
+  /** The last txn after which the tree had the recorded digest. */
+  lastMatchAt: Zxid = ZXID_ZERO;
   readonly jumps: Jump[] = [];
   readonly emptyLogs: LogFile[] = [];
   firstReplayed: Zxid | undefined;
@@ -318,6 +320,7 @@ export class LogReplay {
 
   /** `same`: the tree's digest equals the one recorded at `zxid`. */
   #onDigest(zxid: Zxid, same: boolean): void {
+    if (same) this.lastMatchAt = zxid;
     const gap = this.#suspectGap;
     if (same) this.#suspectGap = undefined;
     else if (gap !== undefined && this.digestMismatches === 0) throw gap.report;

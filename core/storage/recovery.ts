@@ -6,7 +6,7 @@
  */
 import type { DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
-import { ZXID_ZERO, formatZxid } from "../base/zxid.ts";
+import { ZXID_ZERO, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import type { Bugs } from "../mutants.ts";
@@ -58,6 +58,8 @@ export interface Recovered {
   readonly fuzzyUntil?: Zxid | undefined;
   /** The configuration that the last reconfig txn in the logs replaced, as text. */
   readonly replacedConfig?: Uint8Array | undefined;
+  /** The zxids that are missing before a replayed log, within an epoch. A later digest has matched. */
+  readonly gaps?: readonly { readonly from: Zxid; readonly to: Zxid }[];
   readonly txnsReplayed: number;
   readonly digestMismatches: number;
 }
@@ -152,6 +154,9 @@ function recoveredFrom(io: DiskIo, history: History): Recovered {
     snapshotLoadTime,
     fuzzyUntil: replay.fuzzyUntil,
     replacedConfig: replay.replacedConfig,
+    gaps: replay.jumps
+      .filter(({ last, zxid }) => epochOf(last) === epochOf(zxid))
+      .map(({ last, zxid }) => ({ from: nextZxid(last), to: (zxid - 1) as Zxid })),
     txnsReplayed,
     digestMismatches,
   };

@@ -38,6 +38,8 @@ export interface Outlook {
 export interface SalvagePlan extends Omit<Salvaged, "recovered"> {
   /** Undefined: no part of the history is usable, and the plan sets all of it aside. */
   readonly after: Outlook | undefined;
+  /** The gaps that the history would still have. */
+  readonly gaps: NonNullable<Recovered["gaps"]>;
 }
 
 export function historyOf(config: DataConfig): HistoryFiles {
@@ -104,7 +106,7 @@ export function planSalvage(config: DataConfig): SalvagePlan {
   const result = runJobReadOnly(config, (io) => salvage(io, () => recovery(io), 0), { facts: collecting(warnings) });
   if (result instanceof StorageError) throw result;
   const { removed, lengths, recovered } = result;
-  return { removed, lengths, after: recovered && outlookOf(recovered, warnings) };
+  return { removed, lengths, after: recovered && outlookOf(recovered, warnings), gaps: recovered?.gaps ?? [] };
 }
 
 /**

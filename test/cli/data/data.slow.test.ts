@@ -59,6 +59,29 @@ test("the data repair that a failed start suggests drops no txn without confirma
   await server.stop();
 });
 
+test("data repair keeps the writes behind a lost log that changed no node, and says what may be missing", async () => {
+  const { dataDir, file, contents, serve } = directory();
+  async function withClient(act) {
+    const server = await serve();
+    const zk = await connect(`127.0.0.1:${server.clientPort}`);
+    const result = await act(zk);
+    await zk.close();
+    await server.stop();
+    return result;
+  }
+  await withClient((zk) => zk.exists("/"));
+  await withClient((zk) => zk.create("/after"));
+  for (const name of ["log.c", "snapshot.d"]) fs.rmSync(file(name), { force: true });
+  const damaged = contents();
+  const { status, text } = data(["repair", dataDir]);
+  expect(status).toBe(1);
+  expect(text).toMatch(/No log has the zxids 0xc to 0xd[^]*sessions[^]*quotas/);
+  expect(text).not.toMatch(/would be lost|reuse/);
+  expect(contents()).toEqual(damaged);
+  expect(data(["repair", dataDir, "--yes"]).status).toBe(0);
+  expect(await withClient((zk) => zk.getChildren("/"))).toContain("after");
+});
+
 test("one data repair fixes damage both in a snapshot and in the log before it", () => {
   const { dataDir, overwrite } = directory();
   overwrite("snapshot.7", 300);

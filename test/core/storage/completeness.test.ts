@@ -8,22 +8,27 @@ import { Writer } from "../../../core/jute/writer.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { logFileName } from "../../../core/storage/files.ts";
 import { Lineage } from "../../../core/storage/lineage-file.ts";
+import { recover as recoveryJob } from "../../../core/storage/recovery.ts";
+import { salvage } from "../../../core/storage/salvage.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import { encodeLog, TxnLog } from "../../../core/storage/txn-log.ts";
 import { writeTxnEntry } from "../../support/codecs.ts";
 import { runJob, writeSnapshot } from "../../support/disk-jobs.ts";
+import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, newTree, recover, recovered } from "../../support/storage-history.ts";
 import { diskOf } from "./disks.ts";
 
 const MISSING = { fatal: expect.stringMatching(/transactions are missing|this server had a history/) };
 const CONFIG = configWith();
 
-function sessionTxn(zxid) {
+/** The digest is `right`, `wrong`, `absent`, or of a `future` version. */
+function sessionTxn(zxid, kind = "right") {
   const { high, low } = newTree().treeDigest;
   const txn = { type: OpCode.createSession, timeOut: 1000 };
   const header = { clientId: BigInt(zxid), cxid: 0, zxid, time: 1, type: txn.type };
   const w = new Writer();
-  writeTxnEntry(w, { header, txn, digest: { version: 2, high, low } });
+  const digest = { version: kind === "future" ? 3 : 2, high: kind === "wrong" ? high + 1 : high, low };
+  writeTxnEntry(w, { header, txn, digest: kind === "absent" ? undefined : digest });
   return w.take();
 }
 
@@ -106,6 +111,58 @@ test.each([
     expect(recover(disk)).toMatchObject(outcome);
   },
 );
+
+/** Each word is a log with one txn and that kind of digest, or a log that is `lost`. Marks enclose them all. */
+function withLogs(words) {
+  const kinds = words.split(" ");
+  const disk = diskOf({ "newestLog.1": "", [`newestLog.${kinds.length}`]: "" });
+  STEPS.snapshot(disk, 0);
+  for (const [i, kind] of kinds.entries())
+    if (kind !== "lost") disk.write(logFileName(i + 1), encodeLog([sessionTxn(i + 1, kind)]));
+  return disk;
+}
+const repair = (disk, config, operations) =>
+  runJob(disk, (io) => salvage(io, () => recoveryJob(io, config), 1), operations);
+
+test.each([
+  ["right lost right right", {}, 4, [2]],
+  ["lost right", {}, 2, [1]],
+  ["right lost absent right absent", {}, 5, [2]],
+  ["right lost right lost right", {}, 5, [2, 4]],
+  ["right lost right lost", {}, 3, [2]],
+  ["right lost right lost wrong", {}, 3, [2]],
+  ["right lost right lost absent", {}, 3, [2]],
+  ["right lost wrong right", {}, 1, []],
+  ["right lost right wrong", {}, 1, []],
+  ["wrong lost right", {}, 1, []],
+  ["right lost absent", {}, 1, []],
+  ["right lost future", {}, 1, []],
+  ["right lost right", { digestEnabled: false }, 1, []],
+  ["right lost right", { ensemble: DEFAULT_ENSEMBLE_CONFIG }, 1, []],
+])(
+  "a repair keeps the txns behind a single server's gap only if the digests match: %s (%#)",
+  (words, settings, lastZxid, missing) => {
+    const disk = withLogs(words);
+    const config = configWith(settings);
+    expect(recover(disk, config)).toEqual(MISSING);
+    const { gaps } = repair(disk, config).recovered;
+    expect(recover(disk, config)).toMatchObject({ lastZxid });
+    expect(gaps).toEqual(missing.map((zxid) => ({ from: zxid, to: zxid })));
+  },
+);
+
+test("the repair of a gap can be repeated after a power loss at any step, and a later loss is still noticed", () => {
+  const damaged = withLogs("right lost right right right");
+  const files = new Map(damaged.names().map((name) => [name, damaged.read(name)]));
+  for (let operations = 0, isDone = false; !isDone; operations++) {
+    const disk = new SimStorage(files, operations);
+    isDone = repair(disk, CONFIG, operations) !== "unfinished";
+    disk.crash("mixed", operations);
+    expect(repair(disk, CONFIG).recovered.lastZxid).toBe(5);
+    const left = new Map([...disk.files()].filter(([name]) => name !== logFileName(4)));
+    expect(recover(new SimStorage(left))).toEqual(MISSING);
+  }
+});
 
 const FIRST = packZxid(3, 1);
 test.each([
