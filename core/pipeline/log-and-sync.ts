@@ -16,6 +16,9 @@ import type { Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
 import type { Audit } from "../verify.ts";
 
+/** Without this, a DIFF of old txns would become one small staged log for each read from the network. */
+const POSTPONED_BYTES_MAX: number = 4 * 1024 * 1024;
+
 /** The next stage, which also receives the log's other notifications. */
 export interface LogSink {
   /** The txn of `request` is durable. For a barrier (a request without a txn), all earlier txns are. */
@@ -29,6 +32,8 @@ export interface LogSink {
   onLogFull(cx: Context, lost: Iterable<Request>): void;
   /** The lost txns are truncated from the disk, so their zxids may be used again. */
   onLogEmptied(cx: Context): void;
+  /** Whether nothing waits for the disk. That may end only just before a txn or a barrier. */
+  mayPostponeSync?(): boolean;
 }
 
 export class LogAndSync implements TxnSink {
@@ -36,7 +41,7 @@ export class LogAndSync implements TxnSink {
   readonly #log: TxnLog;
   readonly #next: LogSink;
   readonly #prng: Prng;
-  /** Txns and barriers in zxid order. Invariant: while it has any, an fsync is in progress or due, or the log is suspended. */
+  /** Txns and barriers in zxid order. Invariant: while it has any, an fsync is in progress, due or postponed, or the log is suspended. */
   readonly #queue = new Deque<Request>();
   /** Txns appended since the last sync was begun. */
   #unsynced = 0;
@@ -93,6 +98,8 @@ export class LogAndSync implements TxnSink {
     if (this.#queue.length === 0) return this.#next.onLogged(cx, request);
     request.zxid = this.#lastLogged;
     this.#queue.push(request);
+    // A sync that is not due may have been postponed.
+    if (this.deadline() === Infinity) this.#sync(cx);
   }
 
   deadline(): Millis {
@@ -116,6 +123,8 @@ export class LogAndSync implements TxnSink {
         // Txns that arrived during the fsync do not wait for flushDelay.
         if (this.#unsynced > 0) this.#sync(cx);
         this.#considerSnapshot(cx);
+        // A roll ends a postponement.
+        if (this.#log.isHolding) this.#sync(cx);
         return true;
       case "full":
         this.#next.onLogFull(cx, this.takeAll());
@@ -141,11 +150,18 @@ export class LogAndSync implements TxnSink {
   #sync(cx: Context): void {
     this.#flushAt = Infinity;
     // No txn is left waiting: when the running fsync completes, `onDiskDone` begins the next.
-    if (this.#log.syncing || this.#unsynced === 0) return;
+    if (this.#log.syncing || this.#unsynced === 0 || this.#isPostponed()) return;
     this.#state.stats.batchSize.add(this.#unsynced);
     this.#unsynced = 0;
     // True means that no disk operation was needed, so no `onDiskDone` will follow.
     if (this.#log.sync(cx)) this.#release(cx);
+  }
+
+  /** Entries that are held to keep the log's bounds wait for more. Those behind a roll do not delay the next one. */
+  #isPostponed(): boolean {
+    const { heldBytes } = this.#log;
+    if (heldBytes === 0 || heldBytes >= POSTPONED_BYTES_MAX || this.#log.isHolding) return false;
+    return !this.#log.isSuspended && this.#next.mayPostponeSync?.() === true;
   }
 
   /** Passes on the durable requests. The queue is in zxid order, so none of them is behind one that must wait. */
@@ -217,7 +233,7 @@ export class LogAndSync implements TxnSink {
     if (queue.length > 0) audit.equal("the last logged txn", this.#lastLogged, log.appendedZxid);
     audit.equal("whether txns wait for a sync to begin", this.#unsynced > 0, log.unsynced);
     audit.holds(
-      queue.length === 0 || log.isSuspended || log.syncing || this.#flushAt !== Infinity,
+      queue.length === 0 || log.isSuspended || log.syncing || this.#flushAt !== Infinity || this.#isPostponed(),
       "a sync is in progress or due for the queued txns",
     );
     return queue;

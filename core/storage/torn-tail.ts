@@ -22,7 +22,6 @@ import type { FileName, Millis } from "../actor.ts";
 import { ADLER_BASE, adler32 } from "../base/checksums.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerDescription } from "../config.ts";
-import { Reader } from "../jute/reader.ts";
 import { LOG_CHUNK_BYTES } from "../limits.ts";
 import { TXN_HEADER_BYTES } from "../protocol/txns.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -33,14 +32,12 @@ import { copyLog, keptName, timeForKept } from "./kept-files.ts";
 import { hasIntactPayload, intactEntries, valuesEnd } from "./log-scan.ts";
 import { intAt } from "./snapshot-body.ts";
 import { zxidIn } from "./txn-log-reader.ts";
+import { timeIn, UNSYNCED_BYTES_MAX, UNSYNCED_TIME_MAX } from "./unsynced-bounds.ts";
 import { filledEnd } from "./zeros.ts";
 
 const TORN_TAIL_CUT = "cut off the end of a transaction log that a power loss interrupted";
 
 const SECTOR_BYTES = 512;
-/** A tail with more bytes, or with txns further apart in time, cannot all have been waiting for one sync. */
-const UNSYNCED_BYTES_MAX: number = 16 * 1024 * 1024;
-const UNSYNCED_TIME_MAX: Millis = 5000;
 /** If the sum of an entry's bytes rose or fell by at most this (four bytes; two bits), it may be corruption. */
 const GAINED_MAX: number = 4 * 255;
 const LOST_MAX: number = 2 * 128;
@@ -48,8 +45,6 @@ const LOST_MAX: number = 2 * 128;
 const EDGE_BYTES = 8;
 /** One or two non-zero bytes among this many do not count as data, because they may be the corruption. */
 const DATA_BYTES = 32;
-/** The offset of the time in a txn header: after the session, the cxid and the zxid. */
-const TIME_OFFSET = 20;
 
 export interface TornTail {
   readonly file: FileName;
@@ -184,12 +179,11 @@ function timeSpan(tail: Uint8Array, before: Before): Millis {
     ...(hasHeader ? [{ offset: 0, payload: own }] : []),
     ...intactEntries(tail, Math.max(1, hasHeader ? valuesEnd(tail, 0) : 0)),
   ];
-  const timeOf = (payload: Uint8Array): Millis => new Reader(payload, TIME_OFFSET).long();
-  const earliest = (hasHeader ? timeOf(own) : before.time) ?? Infinity;
+  const earliest = (hasHeader ? timeIn(own, 0) : before.time) ?? Infinity;
   let [span, adjoiningAt, adjoiningSince, since] = [0, -1, 0, Infinity];
   for (const { offset, payload } of entries) {
     if (zxidIn(payload, 0) <= before.zxid) continue;
-    const time = timeOf(payload);
+    const time = timeIn(payload, 0);
     if (offset !== adjoiningAt) adjoiningSince = time;
     adjoiningAt = offset + payload.length + ENTRY_OVERHEAD_BYTES;
     if (time >= earliest) since = Math.min(since, time);

@@ -4,6 +4,9 @@
  *
  * A new file receives its first entry only when everything in the one before it is durable. Java writes both at once; a
  * crash between the two can then leave the later txns without the earlier ones.
+ *
+ * The unsynced end of the file stays within the bounds of unsynced-bounds.ts. An entry that would break them is held
+ * until the file is durable. Held entries are then appended one group per sync, or become a staged log.
  */
 import type { Context, DiskError, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
@@ -15,8 +18,12 @@ import { Writer } from "../jute/writer.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import { LOG_DIRECTORY, displayName, logFileName } from "./files.ts";
-import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, logHeader } from "./formats.ts";
+import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES, logHeader } from "./formats.ts";
+import type { Entries } from "./held-entries.ts";
+import { HeldEntries } from "./held-entries.ts";
 import { makeMarks, markName } from "./history-marks.ts";
+import { StagedLog, TEMPORARY_LOG } from "./staged-log.ts";
+import { timeIn, TimeRange, UNSYNCED_BYTES_MAX } from "./unsynced-bounds.ts";
 import type { Audit } from "../verify.ts";
 
 export type TxnLogConfig = Pick<
@@ -44,7 +51,7 @@ const FIRST_MARK = markName("newestLog", nextZxid(ZXID_ZERO));
 const prefix = new Uint8Array(ENTRY_PREFIX_BYTES);
 const SUFFIX = Uint8Array.of(ENTRY_END);
 
-type Activity = "idle" | "syncing" | "marking" | "cutting" | "settling-cut";
+type Activity = "idle" | "syncing" | "marking" | "cutting" | "settling-cut" | StagedLog;
 
 export class TxnLog {
   readonly #config: TxnLogConfig;
@@ -62,9 +69,12 @@ export class TxnLog {
   /** The zxid of the last entry in {@link #file}. */
   #filedZxid: Zxid;
   #rolled = false;
-  /** Entries for the next file, kept until this one is durable, and the first one's zxid, which names that file. */
-  readonly #held = new Writer(0);
-  #heldSince: Zxid = ZXID_ZERO;
+  readonly #held: HeldEntries;
+  /** Leaves room for the header of a new file. */
+  readonly #unsyncedBytesMax: number;
+  /** The times of the file's unsynced txns: those that the running sync covers, and the later ones. */
+  #syncingTimes = new TimeRange();
+  #laterTimes = new TimeRange();
   #appendedZxid: Zxid;
   #durableZxid: Zxid;
 
@@ -95,6 +105,8 @@ export class TxnLog {
   constructor(config: TxnLogConfig, lastZxid: Zxid, bugs: Bugs = NO_BUGS) {
     this.#config = config;
     this.#bugs = bugs;
+    this.#unsyncedBytesMax = config.forceSync === false ? Infinity : UNSYNCED_BYTES_MAX - FILE_HEADER_BYTES;
+    this.#held = new HeldEntries(this.#unsyncedBytesMax);
     this.#appendedZxid = lastZxid;
     this.#durableZxid = lastZxid;
     this.#filedZxid = lastZxid;
@@ -120,7 +132,11 @@ export class TxnLog {
   }
   /** Some entries wait in memory for the next file. */
   get isHolding(): boolean {
-    return this.#held.length > 0;
+    return this.#held.length > 0 && (this.#rolled || this.#held.hasRoll || this.#worst !== undefined);
+  }
+  /** The size of the entries that wait in memory, for any reason. */
+  get heldBytes(): number {
+    return this.#held.length;
   }
   get failure(): string {
     return this.#failure;
@@ -142,12 +158,14 @@ export class TxnLog {
     this.txnsSinceRoll++;
     this.bytesSinceRoll += total;
     this.#appendedZxid = zxid;
-    if (this.#mustHold()) {
-      if (this.#held.length === 0) this.#heldSince = zxid;
-      writeEntry(this.#held, payload, start, end);
+    // Without forceSync no sync makes a txn durable, and recovery assumes no bounds.
+    const time = this.#config.forceSync === false ? 0 : timeIn(payload, start);
+    if (this.#mustHold() || !this.#isWithinBounds(time, total)) {
+      writeEntry(this.#held.add(zxid, time, total), payload, start, end);
     } else {
       if (this.#file === undefined || this.#rolled) this.#open(cx, zxid);
       this.#filedZxid = zxid;
+      this.#laterTimes.add(time);
       const file = this.#advance(cx, total);
       cx.append(file, prefixOf(payload, start, end));
       cx.append(file, payload, start, end);
@@ -158,7 +176,8 @@ export class TxnLog {
 
   /** The next entry begins a new file, and the counters begin again: a snapshot is about to be taken. */
   roll(): void {
-    this.#rolled = this.#file !== undefined;
+    if (this.#held.length > 0) this.#held.roll();
+    else this.#rolled = this.#file !== undefined;
     this.txnsSinceRoll = 0;
     this.bytesSinceRoll = 0;
   }
@@ -199,8 +218,7 @@ export class TxnLog {
     if (this.#failed !== undefined) return;
     if (this.#filedZxid > this.#durableZxid) cx.facts.durable(this.#filedZxid);
     this.#durableZxid = this.#syncTarget = this.#filedZxid;
-    this.#file = undefined;
-    this.#position = this.#durablePosition = 0;
+    this.#leaveFile();
   }
 
   /**
@@ -216,6 +234,7 @@ export class TxnLog {
 
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): LogProgress {
     if (!take(this.#ops, op)) return "not-mine";
+    if (this.#activity instanceof StagedLog) return this.#onStaging(cx, this.#activity, outcome);
     if (this.#activity === "marking") return this.#onMarking(cx, outcome);
     if (outcome.kind === "failed" && !this.#bugs.appendErrorSwallowed && !this.#toleratesMissing(outcome.error)) {
       this.#failure = `${this.#display()}: ${outcome.detail}`;
@@ -245,6 +264,31 @@ export class TxnLog {
     if (this.#config.description.canInspect?.() !== true) return this.#activity === "cutting";
     if (this.#activity === "syncing") [this.isSuspended, this.missingFile] = [true, this.#file];
     return true;
+  }
+
+  /** The entries stay held until their file has its name. From then on it is synced and marked like any new log. */
+  #onStaging(cx: Context, staged: StagedLog, outcome: DiskOutcome): LogProgress {
+    const step = staged.onDiskDone(cx, outcome, this.isSuspended);
+    if (step.kind === "waiting") {
+      this.#ops.push(step.op);
+      return "waiting";
+    }
+    if (step.kind === "failed" && step.error !== "missing") {
+      this.#activity = "idle";
+      this.#failure = `${displayName(TEMPORARY_LOG, this.#config.description)}: ${step.detail}`;
+      this.#failed = step.error === "full" ? "full" : "io";
+      return this.#failed;
+    }
+    if (step.kind === "renamed") {
+      this.#enterFile(staged.entries.first);
+      this.#position += staged.entries.bytes.length;
+      this.#onFiled(staged.entries);
+    } else if (!this.isSuspended) {
+      // Another process has removed the temporary file or its directory. Appending makes progress, or reports the loss.
+      this.#appendGroup(cx);
+    }
+    this.#syncFile(cx);
+    return "waiting";
   }
 
   #onMarking(cx: Context, outcome: DiskOutcome): LogProgress {
@@ -284,23 +328,37 @@ export class TxnLog {
     return this.#rolled && this.#position > this.#durablePosition;
   }
 
+  #isWithinBounds(time: Millis, length: number): boolean {
+    if (this.#position - this.#durablePosition + length > this.#unsyncedBytesMax) return false;
+    return this.#syncingTimes.admits(time) && this.#laterTimes.admits(time);
+  }
+
   #display(): string {
     return displayName(this.#file ?? LOG_DIRECTORY, this.#config.description);
   }
 
   #open(cx: Context, zxid: Zxid): void {
+    cx.append(this.#enterFile(zxid), logHeader());
+  }
+
+  /** Later entries go behind the header of the log with this name. */
+  #enterFile(zxid: Zxid): FileName {
     invariant(this.#position === this.#durablePosition, "a log file begins after the one before it is durable");
     if (zxid !== this.#filedZxid + 1) this.#fileEnds.add(this.#filedZxid);
     this.#file = logFileName(zxid);
     this.#rolled = false;
-    this.#position = 0;
+    this.#position = this.#padded = FILE_HEADER_BYTES;
     this.#durablePosition = 0;
     this.#nameDurable = false;
     if (this.#config.forceSync !== false) this.#dueMark = markName("newestLog", zxid);
-    const header = logHeader();
-    cx.append(this.#file, header);
-    this.#position = header.length;
-    this.#padded = header.length;
+    return this.#file;
+  }
+
+  #leaveFile(): void {
+    this.#file = undefined;
+    this.#position = this.#durablePosition = 0;
+    this.#syncingTimes.clear();
+    this.#laterTimes.clear();
   }
 
   /** Returns the file, padded if that is due, to which the caller must append `length` bytes. */
@@ -317,24 +375,44 @@ export class TxnLog {
     return file;
   }
 
-  /** Moves what was held into its file. Everything before it must be durable. */
-  #release(cx: Context): void {
-    if (this.#held.length === 0 || this.isSuspended) return;
-    this.#open(cx, this.#heldSince);
-    cx.append(this.#advance(cx, this.#held.length), this.#held.bytes, 0, this.#held.length);
-    this.#held.clear();
-    this.#filedZxid = this.#appendedZxid;
+  #appendGroup(cx: Context): void {
+    invariant(this.#position === this.#durablePosition, "held entries follow a file that is durable");
+    const group = this.#held.firstGroup();
+    if (this.#file === undefined || this.#rolled) this.#open(cx, group.first);
+    cx.append(this.#advance(cx, group.bytes.length), group.bytes);
+    this.#laterTimes = group.times;
+    this.#onFiled(group);
   }
 
-  /** Syncs the next file that needs it. False when nothing does. */
+  #onFiled(entries: Entries): void {
+    this.#rolled = this.#held.remove(entries);
+    this.#filedZxid = entries.last;
+  }
+
+  /** Syncs the file, or else the next held entries. False when nothing needs it. */
   #syncNext(cx: Context): boolean {
-    if (this.#position === this.#durablePosition) this.#release(cx);
+    if (this.#position === this.#durablePosition && this.#held.length > 0 && !this.isSuspended) {
+      if (this.#held.needsStaging) {
+        this.#activity = new StagedLog(this.#held.closeFirstBatch());
+        this.#syncStarted = cx.now;
+        this.#ops.push(this.#activity.begin(cx));
+        return true;
+      }
+      this.#appendGroup(cx);
+    }
+    this.#syncStarted = cx.now;
+    return this.#syncFile(cx);
+  }
+
+  #syncFile(cx: Context): boolean {
     if (this.#file === undefined || this.#position === this.#durablePosition || this.missingFile !== undefined) {
       this.#activity = "idle";
       return false;
     }
     this.#activity = "syncing";
-    this.#syncStarted = cx.now;
+    const empty = this.#syncingTimes;
+    this.#syncingTimes = this.#laterTimes;
+    this.#laterTimes = empty;
     this.#syncingPosition = this.#position;
     this.#syncingZxid = this.#filedZxid;
     this.#ops.push(cx.sync(this.#file));
@@ -354,6 +432,7 @@ export class TxnLog {
     }
     this.#nameDurable = true;
     this.#durablePosition = this.#syncingPosition;
+    this.#syncingTimes.clear();
     this.#activity = "idle";
     this.#durableZxid = this.#syncingZxid;
     cx.facts.durable(this.#durableZxid);
@@ -362,8 +441,8 @@ export class TxnLog {
       this.#rolled = true;
       this.#config.limits?.crossed?.("txnLogSizeLimit");
     }
-    // A sync that reaches into the next file goes on with that one.
-    if (this.#durableZxid !== this.#syncTarget) this.#syncNext(cx);
+    // A sync that reaches into the held entries goes on with them.
+    if (this.#durableZxid < this.#syncTarget) this.#syncNext(cx);
     return "durable";
   }
 
@@ -371,9 +450,7 @@ export class TxnLog {
   #onCut(cx: Context): LogProgress {
     if (this.#activity === "settling-cut" || this.#file === undefined) {
       this.#activity = "idle";
-      this.#file = undefined;
-      this.#position = 0;
-      this.#durablePosition = 0;
+      this.#leaveFile();
       this.#filedZxid = this.#durableZxid;
       cx.facts.log("warn", "discarded the transactions that could not be written", {
         after: formatZxid(this.#durableZxid),
@@ -392,9 +469,12 @@ export class TxnLog {
     audit.holds(this.#ops.length <= audit.diskOperations, "the disk operations that the log waits for are in progress");
     audit.holds(Math.max(this.#durableZxid, this.#syncTarget) <= this.#appendedZxid, "only appended txns are synced");
     audit.holds(this.isSuspended || this.missingFile === undefined, "a log whose file is missing is suspended");
+    this.#held.verify(audit);
     if (this.syncing || this.#failed !== undefined || this.isSuspended) return;
     audit.equal("the failure of an idle log", this.#worst, undefined);
     audit.holds(this.#syncTarget <= this.#durableZxid, "an idle log has finished its last sync");
+    audit.holds(this.#syncingTimes.isEmpty, "an idle log has no times of txns that are being synced");
+    audit.equal("whether the log's file is synced", this.#laterTimes.isEmpty, this.#position === this.#durablePosition);
     const hasUnsynced = this.#position !== this.#durablePosition || this.#held.length > 0;
     audit.equal(
       "whether an idle log has bytes that are not durable",

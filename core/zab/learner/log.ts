@@ -157,10 +157,10 @@ export class LearnerLog implements LogSink {
     const { stats } = this.#host.state;
     stats.totals.proposalsReceived++;
     stats.proposalLatency.addElapsed(cx.wall - request.time);
+    this.#backlog += payload.length;
     this.#logAndSync.logTxn(cx, request, payload);
 
     // A slow disk pauses reading from the leader, which bounds the memory. #considerBacklog resumes it.
-    this.#backlog += payload.length;
     if (this.#backlog > this.#host.state.limits.learnerBacklogBytes) {
       this.#host.state.limits.crossed?.("learnerBacklogBytes");
       this.#link.pause(cx, Pause.backlog);
@@ -304,6 +304,11 @@ export class LearnerLog implements LogSink {
   }
 
   onLogEmptied(): void {}
+
+  /** Nothing is acknowledged before NEWLEADER, but a link that is paused waits for the disk. */
+  mayPostponeSync(): boolean {
+    return this.#adopted === undefined && this.#backlog <= this.#host.state.limits.learnerBacklogBytes;
+  }
 
   #requestOf(cx: Context, { header, txn, digest }: TxnEntry, local: Request | undefined): Request {
     const request = local ?? new Request(undefined, header.clientId, header.cxid, header.type, cx.now);

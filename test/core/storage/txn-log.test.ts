@@ -17,10 +17,10 @@ function newLog(changes: Partial<TxnLogConfig> = {}, lastZxid = 0) {
   return { disk: new MemoryDisk(), log: new TxnLog(configWith(changes), lastZxid as Zxid) };
 }
 
-/** A payload that has a zxid where a txn header has it, and is otherwise filled. */
+/** A payload that has a zxid and the time 0 where a txn header has them, and is otherwise filled. */
 function payload(zxid: number, length = 60): Uint8Array {
   const bytes = new Uint8Array(length).fill(zxid);
-  bytes.fill(0, 12, 16);
+  bytes.fill(0, 12, 28);
   new DataView(bytes.buffer).setUint32(16, zxid);
   return bytes;
 }

@@ -15,6 +15,7 @@ function threeLogs(): MemoryDisk {
   const writer = new HistoryWriter(configWith({ preAllocSize: 8192 }));
   for (let i = 1; i <= 30; i++) {
     writer.write(300);
+    writer.commit();
     writer.time += 60_000;
     if (i % 10 === 0) writer.roll();
   }
