@@ -20,6 +20,7 @@ import {
   LOG_DIRECTORY,
   REWRITE_NOTE,
   SNAPSHOT_DIRECTORY,
+  baseNameOf,
   displayName,
   logsIn,
   snapshotsIn,
@@ -38,6 +39,7 @@ import { mayLackWrites } from "./log-replay.ts";
 import { pathsWithoutAcl } from "./missing-acls.ts";
 import { autopurge } from "./purge.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
+import { TEMPORARY_LOG } from "./staged-log.ts";
 import { checkStrayFiles } from "./stray-files.ts";
 import { cutTornTail } from "./torn-tail.ts";
 import { logRefusal } from "../base/invalid.ts";
@@ -162,7 +164,7 @@ function recoveredFrom(io: DiskIo, history: History): Recovered {
   };
 }
 
-/** Finishes an interrupted TRUNC or SNAP, and removes unfinished snapshots and an empty newest log (as 3.9.3 does). */
+/** Finishes an interrupted TRUNC or SNAP, and removes temporary files and an empty newest log (as 3.9.3 does). */
 function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
   const listings = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.list(directory));
   const roots = [LOG_ROOT, DATA_ROOT].map((directory) => io.track(io.cx.list(directory)));
@@ -181,6 +183,7 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
   }
   const logs = logsIn(log);
   const leftovers = temporariesIn(data);
+  if (log.some(({ name }) => name === baseNameOf(TEMPORARY_LOG))) leftovers.push(TEMPORARY_LOG);
   if (logs.at(-1)?.size === 0) {
     const { file } = logs.pop()!;
     io.cx.facts.log("warn", "removing an empty transaction log", { file: displayName(file, config.description) });

@@ -12,20 +12,18 @@ import type { DataTree } from "../../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "../disk-runner.ts";
 import { attempt } from "../disk-runner.ts";
 import { EPOCH_FILES } from "../epochs.ts";
-import { fileIn, LOG_DIRECTORY, logFileName, logsIn, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../files.ts";
+import { LOG_DIRECTORY, logFileName, logsIn, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../files.ts";
 import { makeMarks, marksIn, reachedMarks } from "../history-marks.ts";
 import { entriesOf, listHistory } from "../listing.ts";
 import type { LoggedTxn } from "../log-replay.ts";
 import { markRepaired, REPAIR_REQUESTED } from "../repair-files.ts";
 import { replaceFile, writeSmallFile } from "../small-file.ts";
+import { TEMPORARY_LOG } from "../staged-log.ts";
 import { SnapshotWriter } from "../snapshot-writer.ts";
 import type { TxnLog } from "../txn-log.ts";
 import { encodeLog } from "../txn-log.ts";
 import { entriesFor } from "./assessment.ts";
 import { isHistoryFile } from "./ledger.ts";
-
-/** A start would read `log.ZXID.tmp` as a log. */
-const TEMPORARY_LOG: FileName = fileIn(LOG_DIRECTORY, "txns.tmp");
 
 /** What a server has in memory. None of it may change while it is written. */
 export interface Memory {
