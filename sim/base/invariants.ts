@@ -101,7 +101,7 @@ const TABLE = {
   ],
   F9: [
     "syncs are not late",
-    "A sync begins within flushDelay of a transaction, unless the server is paused or waits for its disk.",
+    "A sync begins within flushDelay of a transaction, unless the server is paused, waits for its disk, or still collects a DIFF in memory.",
   ],
   F10: [
     "snapshots are not early",

@@ -2,7 +2,10 @@
  * Checks a standalone server's recovery against the bytes that it appended to its log: nothing acknowledged is missing,
  * nothing is invented, and the tree equals the model's. It trusts only the log's format.
  */
+import type { DiskOutcome } from "../../core/actor.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
+import { TEMPORARY_LOG } from "../../core/storage/staged-log.ts";
+import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { Code, codeName } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -33,6 +36,8 @@ export class StandaloneLog implements Observer {
   readonly restored: Set<number> = new Set();
   /** The log files whose header was written since the server started. */
   readonly #opened: Set<string> = new Set();
+  /** The content of the temporary log, which is written in one piece. */
+  #staged: Uint8Array = new Uint8Array(0);
   /** The newest zxid that a client has seen in a reply, or that the server reported as durable. */
   #acknowledged = 0;
   /** The newest zxid that the server has recovered, or reported as durable since it started. */
@@ -76,19 +81,30 @@ export class StandaloneLog implements Observer {
     return this.#base.lastZxid + this.#entries.length;
   }
 
-  onDiskOp(host: string, request: DiskRequest): void {
+  onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+    if (host === this.#server && request.name === TEMPORARY_LOG) return this.#onStaging(request, outcome);
     if (host !== this.#server || !/\/log\.[0-9a-f]+$/.test(request.name)) return;
     // After a failed write the server discards the entries that are not durable, and reuses their zxids.
     if (request.verb === "truncate" || request.verb === "remove") this.#onTruncate(request);
-    if (request.verb !== "append") return;
-    const bytes = request.bytes!;
-    let at = this.#opened.has(request.name) ? 0 : FILE_HEADER_BYTES;
-    this.#opened.add(request.name);
+    if (request.verb === "append") this.#onAppended(request.name, request.bytes!);
+  }
+
+  #onStaging({ verb, bytes, otherName }: DiskRequest, outcome: DiskOutcome): void {
+    this.#staged = bytes ?? this.#staged;
+    if (verb !== "rename" || outcome.kind === "failed") return;
+    // The replacement of a lost log only repeats entries.
+    const last = this.#truncatingAfter === NOT_TRUNCATING ? this.#last : this.#truncatingAfter;
+    if (zxidIn(this.#staged, FILE_HEADER_BYTES + ENTRY_PREFIX_BYTES) > last) this.#onAppended(otherName, this.#staged);
+  }
+
+  #onAppended(name: string, bytes: Uint8Array): void {
+    let at = this.#opened.has(name) ? 0 : FILE_HEADER_BYTES;
+    this.#opened.add(name);
     while (at < bytes.length) {
       const length = new Reader(bytes, at + 8, at + ENTRY_PREFIX_BYTES).int();
       const start = at + ENTRY_PREFIX_BYTES;
       const entry = readTxnEntry(new Reader(bytes, start, start + length));
-      if (entry === undefined) return this.#report("D5", finding`an entry at ${at} of ${request.name} cannot be read`);
+      if (entry === undefined) return this.#report("D5", finding`an entry at ${at} of ${name} cannot be read`);
       this.#logged(entry);
       at += length + ENTRY_OVERHEAD_BYTES;
     }

@@ -2,6 +2,8 @@
  * A sync of the log begins within `flushDelay` of a txn, or else when the sync before it ends (F9). A pause or a late
  * timer is not the server's fault, so this checks what the server controls: its deadline is no later than the sync is
  * due, and it begins the sync when it is woken. Times are those of the server's own clock.
+ *
+ * A learner acknowledges nothing before NEWLEADER, so it may collect the txns that are too far apart for one sync.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Deque } from "../../core/base/deque.ts";
@@ -36,6 +38,8 @@ export class SyncDelay {
   readonly #servers: WatchedServers;
   readonly #backlogs = new Map<string, Backlog>();
   readonly #withoutRole = new Set<string>();
+  /** Learners that have not adopted their leader's epoch yet. */
+  readonly #synchronizing = new Set<string>();
 
   constructor(servers: WatchedServers) {
     this.#servers = servers;
@@ -43,7 +47,13 @@ export class SyncDelay {
     servers.world.hear({
       onLogged: (host, zxid) => this.#onLogged(host, zxid),
       onDurable: (host, zxid) => this.#onDurable(host, zxid),
-      onRole: (host, role) => void (role === "looking" ? this.#withoutRole.add(host) : this.#withoutRole.delete(host)),
+      onRole: (host, role, epoch) => {
+        if (role === "looking") this.#withoutRole.add(host);
+        else this.#withoutRole.delete(host);
+        if (epoch === 0 && (role === "following" || role === "observing")) this.#synchronizing.add(host);
+        else this.#synchronizing.delete(host);
+      },
+      onAdopted: (host) => void this.#synchronizing.delete(host),
       onExit: (host) => {
         forget(host);
         this.#withoutRole.delete(host);
@@ -91,6 +101,8 @@ export class SyncDelay {
     if (host.pending.logSyncs > backlog.syncs || disks.removals.suspended.has(host.name)) return;
     // Between two roles no reply waits for the log, and a member first finishes the files that it is writing.
     if (this.#withoutRole.has(host.name) && host.pending.diskOperations > 0) return;
+    const newest = backlog.txns.at(backlog.txns.length - 1) ?? oldest;
+    if (this.#synchronizing.has(host.name) && !disks.logged(host.name, newest.zxid)) return;
     const now = host.clock.monotonic(world.now);
     const hasMissed = event === "deadline" && !isNew && now >= oldest.dueAt;
     if (!hasMissed && host.actor!.deadline() <= Math.max(now, oldest.dueAt)) return;

@@ -4,6 +4,7 @@ import { ByteArena } from "../../../core/base/arena.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
+import { TEMPORARY_LOG } from "../../../core/storage/staged-log.ts";
 import type { Disk, DiskRequest } from "../disk/disk.ts";
 import type { DiskVerb } from "../disk/faults.ts";
 import { formatDiskRequest } from "../disk/format.ts";
@@ -127,6 +128,8 @@ export class Effects implements EffectSink {
     this.#submit("rename", op, from, to);
   }
   remove(op: DiskOp, file: FileName): void {
+    // The sync of a staged log begins with this step.
+    if (file === TEMPORARY_LOG) this.logSyncs++;
     this.#submit("remove", op, file);
   }
   truncate(op: DiskOp, file: FileName, length: number): void {
