@@ -234,6 +234,11 @@ export const GUARANTEES: readonly Guarantee[] = [
         text: `A damaged or emptied voter does not count until it is repaired. If the others are no quorum, the ensemble [waits for an operator](${linkTo("lostQuorum")}), as does a standalone server with corrupt files. With \`recoverFromBestCopy\`, a first start and an accepted loss need every voter. The members also wait if a voter that may have the best copy finds none of its logs, or has lost its epoch files.`,
       },
       {
+        id: "ambiguous-hole",
+        title: "A power loss that looks like corruption",
+        text: "Rarely, an unfinished write leaves a log entry that corruption explains too: it lacks only a few non-zero bytes, its checksum is off by only a little, or its value is itself a transaction log. The server then counts as damaged, although it has every acknowledged write. A member is repaired by its leader, and a standalone server needs `vivarium data repair`.",
+      },
+      {
         id: "reconfig-quorums",
         title: "A change of members",
         text: `Until a \`reconfig\` is committed, the ensemble needs a quorum of both the old and the new voters. Change [one member at a time](${linkTo("reconfig")}).`,

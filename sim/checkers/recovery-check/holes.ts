@@ -1,36 +1,86 @@
-/** The holes of a power loss that a server cannot tell from corruption, and so must take for damage (core/storage/torn-tail.ts). */
-import { ADLER_BASE } from "../../../core/base/checksums.ts";
+/**
+ * The holes of a power loss that a server cannot tell from corruption, and so may take for damage
+ * (limit: ambiguous-hole). They are found by comparing the first torn entry of the newest log with what was written.
+ */
+import { ADLER_BASE, adler32 } from "../../../core/base/checksums.ts";
+import { ENTRY_END, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../../core/storage/formats.ts";
+import { intactEntries } from "../../../core/storage/log-scan.ts";
+import { intAt } from "../../../core/storage/snapshot-body.ts";
+import { zxidIn } from "../../../core/storage/txn-log-reader.ts";
 import type { Disk } from "../../world/disk/disk.ts";
+import type { DiskFile } from "../../world/disk/file-image.ts";
 import { SECTOR_BYTES } from "../../world/disk/file-image.ts";
+import { readEntries } from "../disk/log-entries.ts";
 
 const SMALL_HOLE_BYTES = 8;
-/** How much four corrupt bytes can add to the sum of an entry's bytes. */
+/** How much four corrupt bytes can add to the sum of an entry's bytes, and two flipped bits can take from it. */
 const GAINED_MAX = 4 * 255;
+const LOST_MAX = 2 * 128;
 /** With at most two non-zero bytes among so many, the zeros of a hole may be the end of a value's own. */
 const EDGE_BYTES = 32;
+/** A number can have so many zeros. */
+const NUMBER_BYTES = 8;
 
-/** Judges the first sector that each log has lost. */
-export function hasAmbiguousHole(whole: Disk, crashed: Disk): boolean {
-  return crashed.names().some((name) => {
-    const file = name.includes("/log.") ? whole.file(name) : undefined;
-    if (file === undefined) return false;
-    const [written, kept] = [file.read(0, file.filled), crashed.file(name)!.read(0, file.filled)];
-    const first = written.findIndex((byte, i) => byte !== kept[i]);
-    if (first < 0) return false;
-    const end = first - (first % SECTOR_BYTES) + SECTOR_BYTES;
-    const lost = written.subarray(first, end).filter((byte, i) => byte !== 0 && byte !== kept[first + i]);
-    return lost.length <= SMALL_HOLE_BYTES || (wrapsChecksum(lost) && endsData(kept.subarray(end, end + EDGE_BYTES)));
-  });
+export type AmbiguousHole = "few bytes" | "similar checksum" | "log in a value";
+
+interface TornEntry {
+  readonly offset: number;
+  readonly written: Uint8Array;
+  readonly kept: Uint8Array;
 }
 
-/** Adler-32 sums modulo 65,521, so losing almost that much looks like a small gain. */
-function wrapsChecksum(lost: Uint8Array): boolean {
-  const gain = ADLER_BASE - lost.reduce((sum, byte) => sum + byte, 0);
-  return gain >= 0 && gain <= GAINED_MAX;
+export function ambiguousHoleIn(disk: Disk): AmbiguousHole | undefined {
+  const file = disk.newest("/version-2/log.");
+  const entry = file && firstTornEntry(file);
+  if (file === undefined || entry === undefined) return undefined;
+  const { written, kept } = entry;
+  if (holdsLaterTxns(written)) return "log in a value";
+  // No small corruption takes a whole checksum, and an entry without its end byte is plainly unfinished.
+  if (intAt(kept, 4) === 0 || kept[written.length - 1] !== ENTRY_END) return undefined;
+  if (filled(written) - filled(kept) <= SMALL_HOLE_BYTES) return "few bytes";
+  return hasSimilarSum(kept) && !cutsDataOnBothSides(file, entry) ? "similar checksum" : undefined;
 }
 
-/** Little more than the entry's end byte follows. */
-function endsData(after: Uint8Array): boolean {
-  const filled = after.filter((byte) => byte !== 0).length;
-  return filled > 0 && filled <= 2;
+/** A write consists of whole entries, after the header if it is the first. */
+function firstTornEntry(file: DiskFile): TornEntry | undefined {
+  if (file.tornWrite === undefined) return undefined;
+  const { offset, bytes } = file.tornWrite;
+  let start = offset === 0 ? FILE_HEADER_BYTES : 0;
+  for (const { end } of readEntries(bytes, start)) {
+    const written = bytes.subarray(start, end);
+    const kept = file.read(offset + start, written.length);
+    if (written.some((byte, i) => byte !== kept[i])) return { offset: offset + start, written, kept };
+    start = end;
+  }
+  return undefined;
+}
+
+function holdsLaterTxns(entry: Uint8Array): boolean {
+  const zxid = zxidIn(entry, ENTRY_PREFIX_BYTES);
+  return [...intactEntries(entry, ENTRY_PREFIX_BYTES)].some(({ payload }) => zxidIn(payload, 0) >= zxid);
+}
+
+/** Adler-32 sums modulo 65,521, so losing about that much looks like a small change. */
+function hasSimilarSum(kept: Uint8Array): boolean {
+  const sum = adler32(kept, ENTRY_PREFIX_BYTES, kept.length - 1) & 0xffff;
+  const gain = (sum - (intAt(kept, 4) & 0xffff) + ADLER_BASE) % ADLER_BASE;
+  return gain <= GAINED_MAX || ADLER_BASE - gain <= LOST_MAX;
+}
+
+/** A value's own zeros hardly ever begin and end exactly where sectors do. */
+function cutsDataOnBothSides(file: DiskFile, { offset, kept }: TornEntry): boolean {
+  const bytes = file.read(offset, kept.length + EDGE_BYTES);
+  const count = (from: number, length: number): number => filled(bytes.subarray(Math.max(0, from), from + length));
+  let cutsBefore = false;
+  let cutsAfter = false;
+  for (let at = SECTOR_BYTES - (offset % SECTOR_BYTES); at < kept.length; at += SECTOR_BYTES) {
+    if (count(at, SECTOR_BYTES) > 0) continue;
+    cutsBefore ||= count(at - NUMBER_BYTES, NUMBER_BYTES) > 0 && count(at - EDGE_BYTES, EDGE_BYTES) > 2;
+    cutsAfter ||= count(at + SECTOR_BYTES, NUMBER_BYTES) > 0 && count(at + SECTOR_BYTES, EDGE_BYTES) > 2;
+  }
+  return cutsBefore && cutsAfter;
+}
+
+function filled(bytes: Uint8Array): number {
+  return bytes.filter((byte) => byte !== 0).length;
 }

@@ -38,8 +38,6 @@ export interface Subject<Server> {
 class Status {
   hasRecovered = false;
   isInRepair = false;
-  /** Its last power loss may have torn a log, and it has not started intact since. */
-  mayBeTorn = false;
   /** It may then have failed to record its newest log, whose loss it would not notice. */
   hadDiskError = false;
   /** The last txn that it has reported as durable or recovered. */
@@ -80,13 +78,18 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     this.onDurable(host, zxid);
     const status = this.#servers.of(host);
     status.hasRecovered = true;
-    status.mayBeTorn &&= zxid < 0;
   }
 
+  /** The next start has to accept a torn log, so this is not left to the sampling. */
   onExit(host: string, power: boolean): void {
     const status = this.#servers.of(host);
     status.hasRecovered = false;
-    status.mayBeTorn ||= power;
+    if (!power || this.isOff || !this.#ensemble().names.includes(host) || status.isInRepair) return;
+    if ((this.#subject.mayBeDamaged?.(host) ?? this.#disks.mayBeDamaged(host)) || !this.#disks.hasTornLog(host)) return;
+    this.premises++;
+    const trial = this.#try(host, { power: "nothing" }, new Prng(0));
+    // The other checkers judge the history that the server itself recovers.
+    if (trial.zxid < 0) this.#judge(host, status, trial, finding`this power loss`);
   }
 
   /** The files have to be complete again after a check, so this is not left to the sampling. */
@@ -181,9 +184,8 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     if (trial.hasThrown) return this.#report("L2", finding`${would} end with: ${complaint ?? ""}`);
     if (trial.isStuck) return this.#report("L2", finding`${would} never finish its recovery`);
     if (trial.hasExited || (zxid < 0 && complaint !== undefined)) {
-      // A torn write can look like damage. Nothing durable is missing then.
-      const mayBeTorn = (status.mayBeTorn && this.#disks.hasTornLog(host)) || trial.looksDamaged;
-      const isRight = status.isInRepair || lostFile !== undefined || mayBeTorn || this.#disks.removals.open.has(host);
+      const isRight =
+        status.isInRepair || lostFile !== undefined || trial.looksDamaged || this.#disks.removals.open.has(host);
       return isRight
         ? undefined
         : this.#report(trial.hasExited ? "L2" : "R2", finding`${would} refuse its files: ${complaint ?? ""}`);

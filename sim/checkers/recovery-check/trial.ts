@@ -5,7 +5,7 @@ import { pick } from "../../base/random.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { SimHost } from "../../world/host/host.ts";
 import { World } from "../../world/world.ts";
-import { hasAmbiguousHole } from "./holes.ts";
+import { ambiguousHoleIn } from "./holes.ts";
 import type { Crash } from "./sampling.ts";
 
 const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/;
@@ -34,7 +34,7 @@ export interface Trial<Server> {
   /** It has neither recovered nor exited. */
   readonly isStuck: boolean;
   readonly lostFile: string | undefined;
-  /** The power loss left a hole in a log that a small corruption explains too (core/storage/torn-tail.ts). */
+  /** This power loss or an earlier one has left a hole that corruption explains too. */
   readonly looksDamaged: boolean;
 }
 
@@ -61,8 +61,7 @@ export function tryRecovery<Server extends Actor>(original: Original<Server>, cr
 
   original.disk.forkInto(host.disk);
   host.disk.crash(crash.power, prng);
-  const looksDamaged =
-    (crash.power === "sectors" || crash.power === "mixed") && hasAmbiguousHole(original.disk, host.disk);
+  const looksDamaged = ambiguousHoleIn(host.disk) !== undefined;
   const files = crash.losesFile === true ? host.disk.names().filter((name) => HISTORY_FILE.test(name)) : [];
   // Without its only file and without a mark, a standalone server has an empty directory, and rightly starts anew.
   const mayEmpty = original.isStandalone && !host.disk.names().some((name) => HISTORY_MARK.test(name));

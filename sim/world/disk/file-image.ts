@@ -29,9 +29,13 @@ export function drawSurvival(survival: Survival, prng: Prng): Exclude<Survival, 
 export const SECTOR_BYTES = 512;
 const NO_BYTES = new Uint8Array(0);
 
-type Change =
-  | { readonly kind: "write"; readonly offset: number; readonly bytes: Uint8Array }
-  | { readonly kind: "resize"; readonly size: number };
+export interface Write {
+  readonly kind: "write";
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+type Change = Write | { readonly kind: "resize"; readonly size: number };
 
 /** Bytes, followed by zeros up to `size`. Preallocated zeros take no memory. */
 class Content {
@@ -66,6 +70,10 @@ class Content {
     return bytes;
   }
 
+  has({ offset, bytes }: Write): boolean {
+    return bytes.every((byte, i) => byte === (this.bytes[offset + i] ?? 0));
+  }
+
   /** For a new one. */
   assign({ bytes, filled, size }: Content): void {
     this.write(0, bytes, 0, filled);
@@ -92,6 +100,8 @@ export class DiskFile {
   failure: DiskError | undefined;
   /** The number of the last request that the process made before it was notified of the failure. */
   failureToldAt: number = Infinity;
+  /** @internal The first write that a power loss has not kept whole. */
+  tornWrite: Write | undefined;
 
   get size(): number {
     return this.#current.size;
@@ -171,6 +181,7 @@ export class DiskFile {
     const copy = new DiskFile();
     copy.#current.assign(this.#current);
     copy.#durable.assign(this.#mergeSynced());
+    copy.tornWrite = this.tornWrite;
     copy.#changes = [...this.#changes];
     copy.#failedChanges = [...this.#failedChanges];
     return copy;
@@ -184,6 +195,7 @@ export class DiskFile {
     else if (survival === "prefix") applyPrefix(content, changes, prng);
     else if (survival === "suffix") applySuffix(content, changes, prng);
     else if (survival === "sectors") applySectors(content, changes, prng);
+    this.tornWrite ??= changes.filter((change) => change.kind === "write").find((write) => !content.has(write));
     this.#resetToDurable();
   }
 

@@ -227,7 +227,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "flipped-bit-leaves-a-snapshot-intact": {
     bug: patch("H5", "sim/run/procedures/files.js", "readFrame(name, changed) === undefined", "true"),
   },
-  "lost-sector-wraps-the-checksum": { bug: patch("R2", "sim/checkers/recovery-check/holes.js", "gain >= 0", "false") },
+  "lost-sector-wraps-the-checksum": {
+    bug: patch("R2", "sim/checkers/recovery-check/holes.js", "gain <= GAINED_MAX", "false"),
+  },
   "corrupt-log-is-set-aside-under-its-name": {
     bug: patch(
       "D9",
