@@ -3,16 +3,11 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { createInterface } from "node:readline";
-import { InvalidArgumentError } from "commander";
 import { whole } from "../cli/options/integer.ts";
 import { Process, temporaryDirectory } from "../test/interop/support/processes.ts";
 import { ROOT } from "../test/support/project.ts";
 import { script } from "../test/support/script.ts";
-
-function builtCheckout(checkout: string): string {
-  if (checkout !== "" && fs.existsSync(path.join(checkout, "dist/cli/main.js"))) return checkout;
-  throw new InvalidArgumentError(`${checkout} is not a built checkout: it has no dist/cli/main.js.`);
-}
+import { builtCheckout } from "./built-checkout.ts";
 
 const options = script("bench:restart", "time from the start of a server until it serves")
   .option("--nodes <n>", "nodes of 100 bytes in the snapshot", whole(1000), 1_000_000)
