@@ -182,7 +182,7 @@ export class LogAndSync implements TxnSink {
     const due =
       this.#log.txnsSinceRoll > this.#snapshotAfterTxns ||
       (this.#snapshotAfterBytes > 0 && this.#log.bytesSinceRoll > this.#snapshotAfterBytes);
-    // The held txns and those that join them go into one file, so the roll waits for the end of the sync.
+    // Each file takes several syncs, so a roll waits until the file of the last one has begun.
     if (!due || this.#log.isHolding || this.#log.isSuspended) return;
     this.#state.limits.crossed?.(this.#log.txnsSinceRoll > this.#snapshotAfterTxns ? "snapCount" : "snapSizeLimit");
     this.#drawSnapshotThresholds();

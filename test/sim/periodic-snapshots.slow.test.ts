@@ -1,6 +1,7 @@
 /** A periodic snapshot needs no earlier log (F7), so a backup of it and the later logs is complete. */
 import { afterEach, expect, test, vi } from "vitest";
 import { Snapshots } from "../../core/server/snapshots.ts";
+import { HeldEntries } from "../../core/storage/held-entries.ts";
 import { TxnLog } from "../../core/storage/txn-log.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { faultAt, isolate } from "../../sim/faults/records.ts";
@@ -58,7 +59,10 @@ test.each([1, 3])("backup: a snapshot and the logs modified after it recover eve
 });
 
 const atLastApplied = around(Snapshots, "takeAt", (_, snapshots, cx) => snapshots.take(cx));
-const rollsWhileHolding = () => vi.spyOn(TxnLog.prototype, "isHolding", "get").mockReturnValue(false);
+const rollsWhileHolding = () => {
+  vi.spyOn(TxnLog.prototype, "isHolding", "get").mockReturnValue(false);
+  returning(HeldEntries, "roll")();
+};
 const fullDisk = (seed: number) => [faultAt(395, { kind: "diskFull", host: "server1", room: 200 * seed, lasts: 50 })];
 
 test.each([
@@ -69,7 +73,7 @@ test.each([
       plan: (seed) => busy(voters, { seed, config: { snapCount: 20 } }),
     },
     {
-      bug: `the log is rolled while it holds entries (${voters} voters)`,
+      bug: `a roll among held entries is forgotten (${voters} voters)`,
       plant: rollsWhileHolding,
       plan: (seed) =>
         busy(voters, { seed, config: { snapCount: 10, txnLogSizeLimit: 200, maxBatchSize: 2 } }, { every: 1 }),
