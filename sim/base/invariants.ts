@@ -97,7 +97,7 @@ const TABLE = {
   ],
   F8: [
     "removed files are noticed",
-    "A server notices a removal within 10 s, neither acknowledges nor votes until its repair, and raises no false alarm.",
+    "A server notices a removal within 10 s, neither acknowledges nor votes until its repair, and raises no false alarm while it can inspect its files.",
   ],
   F9: [
     "syncs are not late",

@@ -34,6 +34,8 @@ export class RemovedFiles implements Checker {
   readonly #wasInRepair = new Set<string>();
   /** Their repair may have failed. A single server then applies the txns in its log, and answers none of them. */
   readonly #obstructed = new Set<string>();
+  /** Their last inspection failed, so they cannot know that their files are complete. */
+  readonly #uninspected = new Set<string>();
 
   constructor(disks: DiskTruth, world: () => Simulator, report: ReportViolation) {
     this.#disks = disks;
@@ -51,6 +53,8 @@ export class RemovedFiles implements Checker {
 
   onDiskOp(host: string, { verb }: DiskRequest, outcome: DiskOutcome): void {
     if (outcome.kind === "failed" && outcome.error !== "missing") this.#obstructed.add(host);
+    if (verb === "inspect" && outcome.kind === "failed") this.#uninspected.add(host);
+    else if (verb === "inspect") this.#uninspected.delete(host);
     const since = this.#unseenSince.get(host);
     if (since === undefined) return;
     if (this.#world().now - since > NOTICED_WITHIN * MICROS_PER_MILLI && !this.#delayed.has(host))
@@ -66,7 +70,7 @@ export class RemovedFiles implements Checker {
       this.#onResumed(host);
     }
     if (mark !== "filesLost") return;
-    if (!this.#disks.removals.open.has(host))
+    if (!this.#disks.removals.open.has(host) && !this.#uninspected.has(host))
       this.#report("F8", finding`${{ server: host }} reports lost files, but none was removed since its last check`);
     if (this.#disks.isInRepair(host)) this.#wasInRepair.add(host);
     if (phase === "paused") this.#paused.add(host);
@@ -101,6 +105,7 @@ export class RemovedFiles implements Checker {
   }
 
   onExit(host: string): void {
+    this.#uninspected.delete(host);
     this.#onResumed(host);
     if (this.#unseenSince.delete(host) && !this.#disks.removals.interrupted.has(host))
       this.#report("F8", finding`${{ server: host }} exits with 0, and has not checked its files since a removal`);
