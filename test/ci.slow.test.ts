@@ -82,6 +82,14 @@ test("CI runs and counts each of several spare stages, and goes on after a failu
   expect(ci(".ci/run", { lane: "spare", failing: "chaos" }).last).toBe("40 passed, 1 failed");
 });
 
+test.each([".ci/run", ".ci/run one two end"])(
+  "%s waits for an early stage, shows it and counts its failure",
+  (line) => {
+    const { stages, last } = ci(line, { lane: "early", failing: "chaos" });
+    expect([stages.slice(-3), last]).toEqual([["explore", "chaos", "slow-2"], "40 passed, 1 failed"]);
+  },
+);
+
 test.each(["raal", "setup"])("CI refuses a table with a stage of a part in the lane %s", (lane) => {
   expect(ci(".ci/run", { lane })).toMatchObject({ status: 2, stderr: ".ci/stages: wrong lane or no part for chaos\n" });
 });

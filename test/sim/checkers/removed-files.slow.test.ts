@@ -26,12 +26,11 @@ function removing(files, faults = [], more = {}) {
 }
 
 test("a server that cannot inspect its files at a stop may write them again", () => {
-  const failure = faultAt(490, { kind: "diskError", host, verb: "inspect", name: "", error: "io", times: 1 });
+  const failure = faultAt(1990, { kind: "diskError", host, verb: "inspect", name: "", error: "io", times: 1 });
   const marks = [];
   const listeners = [{ onMark: (_, mark) => void marks.push(mark) }];
-  const given = removing("logs", [], SINGLE);
-  const faults = [failure, STOP, { ...given.faults[0], when: { at: 1000 } }];
-  expect(runScenario({ ...given, faults }, { listeners }).violation).toBeUndefined();
+  const given = removing("logs", [failure, faultAt(2000, STOP.fault)], SINGLE);
+  expect(runScenario(given, { listeners }).violation).toBeUndefined();
   expect(marks.filter((mark) => mark === "filesLost")).toHaveLength(2);
 });
 
