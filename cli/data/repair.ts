@@ -95,9 +95,8 @@ async function repairLocally(
   const now = runJobWriting(config, timeForAside);
   runJobWriting(config, (io) => salvage(io, () => recoveryOf(io, config), now));
   if (hasPeers) runJobWriting(config, (io) => letVote(io, startConfig(config)));
-  await say(
-    `Repaired. Any snapshot or log that was given up is in set-aside.${now}, beside version-2. Start the server.`,
-  );
+  const kept = keepsAllLogs ? "" : ` Any snapshot or log that was given up is in set-aside.${now}, beside version-2.`;
+  await say(`Repaired.${kept} Start the server.`);
   return true;
 }
 

@@ -14,6 +14,8 @@ import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
 import { NO_BUGS } from "../mutants.ts";
 import type { QuorumView } from "../quorum/view.ts";
+import type { AbsentLogs } from "../storage/absent-logs.ts";
+import { findAbsentLogs } from "../storage/absent-logs.ts";
 import { DamageError } from "../storage/damage.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk-runner.ts";
@@ -25,7 +27,7 @@ import { listHistory } from "../storage/listing.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { recover } from "../storage/recovery.ts";
 import type { Remains } from "../storage/remains.ts";
-import { reachOfMissingLogs, readRemains } from "../storage/remains.ts";
+import { readRemains } from "../storage/remains.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
 import { salvage } from "../storage/salvage.ts";
 import { logSetAside, timeForAside } from "../storage/set-aside.ts";
@@ -50,8 +52,7 @@ export class Repair implements RoleRepair {
   /** The last txn that would be left of a damaged history. */
   surviving: Zxid = ZXID_ZERO;
   remains: Remains | undefined;
-  /** See {@link reachOfMissingLogs}. */
-  missingLogsReach: Zxid | undefined;
+  absentLogs: AbsentLogs | undefined;
   readonly #parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">;
   #since: Millis = 0;
 
@@ -71,6 +72,10 @@ export class Repair implements RoleRepair {
 
   get isNeeded(): boolean {
     return this.damage !== undefined;
+  }
+
+  get isUnattended(): boolean {
+    return this.#parts.config.ensemble?.recoverFromBestCopy === true || this.state.value.hasUnattendedPeer;
   }
 
   get countsAsEmpty(): boolean {
@@ -98,7 +103,7 @@ export class Repair implements RoleRepair {
       result instanceof UnfinishedRepair ? yield* survivingZxid(io, config, onTree) : (result as DamageError).surviving;
     const files = yield* listHistory(io);
     this.remains = yield* readRemains(io, config, readable, files);
-    this.missingLogsReach = yield* reachOfMissingLogs(io, files);
+    this.absentLogs = yield* findAbsentLogs(io, files, result as DamageError);
     this.begin(io.cx, result.message);
     io.cx.facts.mark?.("repairStarted", result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
@@ -108,7 +113,7 @@ export class Repair implements RoleRepair {
   /** No snapshot or log is left, so this member has no copy to offer. Returns its new database. */
   onEmptied(): Recovered {
     this.surviving = ZXID_ZERO;
-    this.remains = this.missingLogsReach = undefined;
+    this.remains = this.absentLogs = undefined;
     return withoutHistory(this.#parts.config);
   }
 

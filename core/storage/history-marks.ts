@@ -42,6 +42,9 @@ export interface Mark {
   readonly isOfLog: boolean;
 }
 
+/** The history loads, but is shorter than the marks say. */
+export class UnmetMarks extends DamageError {}
+
 export function markName(kind: "newestLog" | "reached", zxid: Zxid): FileName {
   return fileIn(SNAPSHOT_DIRECTORY, `${kind}.${zxidHex(zxid)}`);
 }
@@ -81,7 +84,7 @@ export function checkMarks(
     snapshotsIn(data).length === 0
       ? `Check that its snapshots are in ${snapshotDirectory}, and its logs in ${logDirectory}`
       : `Check that its logs are in ${logDirectory}, and were not copied before its dataDir`;
-  throw new DamageError(
+  throw new UnmetMarks(
     `transactions are missing: the history ends with ${formatZxid(last)}, but this server ${had}. ${advice}`,
     { kind: "files", files: unmet.map(({ file }) => file) },
     last,

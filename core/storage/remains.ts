@@ -8,10 +8,7 @@ import type { DataTree } from "../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
-import { SNAPSHOT_DIRECTORY } from "./files.ts";
-import { marksIn } from "./history-marks.ts";
 import type { HistoryFiles } from "./listing.ts";
-import { entriesOf } from "./listing.ts";
 import { timeOfEntry } from "./truncation.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
 
@@ -36,17 +33,6 @@ export function* readRemains(
   let since = oldest?.ctime;
   for (const log of logs) since ??= yield* firstTxnTime(io, config, log);
   return { reached, oldestNode: oldest, since: since && Math.max(0, since) };
-}
-
-/** How far the logs went at least, if the marks show that some followed the snapshots, and there is none. */
-export function* reachOfMissingLogs(
-  io: DiskIo,
-  { logs, snapshots: [newest] }: HistoryFiles,
-): DiskJob<Zxid | undefined> {
-  if (logs.length > 0 || newest === undefined) return undefined;
-  const marks = marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))));
-  const hadLogs = marks.some(({ zxid, isOfLog }) => isOfLog || zxid > newest.zxid);
-  return hadLogs ? (Math.max(...marks.map(({ zxid }) => zxid)) as Zxid) : undefined;
 }
 
 function* firstTxnTime(io: DiskIo, config: ServerConfig, log: LogFile): DiskJob<Millis | undefined> {

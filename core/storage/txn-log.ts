@@ -49,12 +49,16 @@ const PADDING_MARGIN = 4096;
 const FIRST_MARK = markName("newestLog", nextZxid(ZXID_ZERO));
 /** A scratch buffer for the start of an entry. Its first four bytes, the high half of the checksum, stay zero. */
 const prefix = new Uint8Array(ENTRY_PREFIX_BYTES);
+/** Between two snapshots. A follower that keeps failing must not fill the disk with preallocated logs. */
+const EXTRA_FILES_MAX = 8;
 const SUFFIX = Uint8Array.of(ENTRY_END);
 
 type Activity = "idle" | "syncing" | "marking" | "cutting" | "settling-cut" | StagedLog;
 
 export class TxnLog {
   readonly #config: TxnLogConfig;
+  /** Those that {@link markNext} has begun since the last roll. */
+  #extraFiles = 0;
   readonly #bugs: Bugs;
   /** The file that takes entries; undefined until the first one. */
   #file: FileName | undefined;
@@ -176,10 +180,22 @@ export class TxnLog {
 
   /** The next entry begins a new file, and the counters begin again: a snapshot is about to be taken. */
   roll(): void {
-    if (this.#held.length > 0) this.#held.roll();
-    else this.#rolled = this.#file !== undefined;
+    this.#endFile();
     this.txnsSinceRoll = 0;
     this.bytesSinceRoll = 0;
+    this.#extraFiles = 0;
+  }
+
+  /** The next entry begins a new file, so that a mark shows that the log has gone beyond its present end. */
+  markNext(): void {
+    if (this.#extraFiles === EXTRA_FILES_MAX || (this.#rolled && this.#held.length === 0)) return;
+    this.#extraFiles++;
+    this.#endFile();
+  }
+
+  #endFile(): void {
+    if (this.#held.length > 0) this.#held.roll();
+    else this.#rolled = this.#file !== undefined;
   }
 
   /** Whether no file has both this txn and a later one. It may be false where the next file's name shows that. */
@@ -470,6 +486,7 @@ export class TxnLog {
     audit.holds(Math.max(this.#durableZxid, this.#syncTarget) <= this.#appendedZxid, "only appended txns are synced");
     audit.holds(this.isSuspended || this.missingFile === undefined, "a log whose file is missing is suspended");
     this.#held.verify(audit);
+    audit.holds(this.#extraFiles <= EXTRA_FILES_MAX, "only a few logs begin for their marks");
     if (this.syncing || this.#failed !== undefined || this.isSuspended) return;
     audit.equal("the failure of an idle log", this.#worst, undefined);
     audit.holds(this.#syncTarget <= this.#durableZxid, "an idle log has finished its last sync");

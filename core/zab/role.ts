@@ -47,6 +47,8 @@ export interface RoleRepair {
   readonly countsAsEmpty: boolean;
   /** Of the damaged history that the start found, if that may hold txns. */
   readonly remains: Remains | undefined;
+  /** This member, or one that it has heard, has `recoverFromBestCopy`. */
+  readonly isUnattended?: boolean;
   /** The last DIFF or TRUNC was of no use. The next synchronization has to be a SNAP. */
   needsSnapshot: boolean;
   /** Ends the repair. Call it once the leader's history up to NEWLEADER, and its epoch, are durable. */

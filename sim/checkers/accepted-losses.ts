@@ -41,6 +41,8 @@ class Member {
   isReceiving = false;
   /** It has started without any of the logs that its marks show. */
   lacksLogs = false;
+  /** A log or a snapshot that is there may be unreadable, which is no missing mount. */
+  mayBeCorrupt = false;
 }
 
 /** From an accepted loss until the next leader is established. */
@@ -75,8 +77,8 @@ export class AcceptedLosses implements Checker {
   #committed: number[] = [];
   #newestEpoch = 0;
   #recovery: Recovery | undefined;
-  /** The last leader that was established without some committed txn. */
-  #rollback: { readonly epoch: number; readonly tip: number } | undefined;
+  /** The last leader that was established without some committed txn. `kept` is the last one that it has. */
+  #rollback: { readonly epoch: number; readonly tip: number; readonly kept: number } | undefined;
   #hasCommand = false;
   #now = 0;
 
@@ -110,6 +112,8 @@ export class AcceptedLosses implements Checker {
   onFault(fault: Fault): void {
     const damagesDisk = traitsOf(fault).damagesDisk || fault.kind === "oldDisk";
     if (damagesDisk && "host" in fault) this.noteDamage(fault.host);
+    if (fault.kind === "rot" || fault.kind === "misdirect" || fault.kind === "lyingSync")
+      this.#members.of(fault.host).mayBeCorrupt = true;
     if (fault.kind === "loseDisk") this.#acceptances.get(fault.host)?.lasting.delete("R4");
   }
 
@@ -126,7 +130,7 @@ export class AcceptedLosses implements Checker {
       this.#setup.report("R5", finding`${{ server: host }} continues without its missing logs, and without a command`);
     member.startedAt = ++this.#now;
     member.ranUntil = Infinity;
-    member.lacksLogs = zxid < 0 && this.#setup.disks.missingLogsOf(host) !== undefined;
+    member.lacksLogs = zxid < 0 && !member.mayBeCorrupt && this.#setup.disks.missingLogsOf(host) !== undefined;
     // A write that a power loss has torn can look like corruption.
     if (zxid < 0 && this.#setup.disks.hasTornLog(host)) this.noteDamage(host);
     this.#noteLateDamage(host);
@@ -164,7 +168,7 @@ export class AcceptedLosses implements Checker {
     if (record !== undefined && this.premises === 0 && !this.#hasCommand)
       report("R5", finding`${{ server: host }} records a loss of data that no member has accepted`);
     if (epoch !== this.#rollback?.epoch || disks.removals.open.has(host)) return;
-    if (record === undefined || record.zxid > this.#rollback.tip)
+    if (record === undefined || record.zxid < this.#rollback.kept || record.zxid > this.#rollback.tip)
       report("R5", finding`${{ server: host }} serves after a loss of committed writes, without a record of it`);
   }
 
@@ -206,8 +210,10 @@ export class AcceptedLosses implements Checker {
         const leads = finding`${{ server: host }} leads after an accepted loss without the committed ${{ zxid }}`;
         report("R5", finding`${leads}, which was on the undamaged ${{ host: voter }}`);
       }
-      if (this.#committed.some((zxid) => contains(tip, zxid) === false)) this.#rollback = { epoch, tip };
-      this.#committed = this.#committed.filter((zxid) => contains(tip, zxid) !== false);
+      const kept = this.#committed.filter((zxid) => contains(tip, zxid) !== false);
+      if (kept.length < this.#committed.length)
+        this.#rollback = { epoch, tip, kept: kept.findLast((zxid) => contains(tip, zxid) === true) ?? 0 };
+      this.#committed = kept;
       if (epoch > recovery.epoch) this.#endRecovery();
     }
     // D1 is waived from the first lost commit on, but a later commit may only be lost by another accepted loss.

@@ -5,7 +5,7 @@
  */
 import type { DiskOutcome, FileName, ServerMark } from "../../core/actor.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
-import { baseNameOf, LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
+import { baseNameOf, LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY, logsIn } from "../../core/storage/files.ts";
 import { marksIn } from "../../core/storage/history-marks.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
@@ -168,14 +168,16 @@ export class DiskTruth implements Checker {
     const files = [...this.#servers.of(host).files.values()];
     return Math.max(0, ...files.map(({ parsed, entries }) => parsed.snapshot ?? entries.at(-1)?.zxid ?? 0));
   }
-  /** The zxid of its newest mark, if the disk has snapshots and no log, and the marks show that it had one. */
+  /** The zxid of its newest mark, if that shows txns after the disk's snapshots, and no log has any. */
   missingLogsOf(host: string): number | undefined {
     const files = Array.from(this.#filesOf(host), ([name]) => this.#names.of(name));
-    const snapshots = files.flatMap(({ snapshot }) => snapshot ?? []);
-    if (snapshots.length === 0 || files.some(({ isLog }) => isLog)) return undefined;
-    const marks = marksIn(files.map(({ name }) => ({ name: name.replace("data/version-2/", ""), size: 0 })));
-    const newest = Math.max(...marks.map(({ zxid }) => zxid));
-    return marks.some(({ isOfLog }) => isOfLog) || newest > Math.max(...snapshots) ? newest : undefined;
+    const snapshot = Math.max(...files.flatMap((file) => file.snapshot ?? []));
+    if (this.lastOf(host) > snapshot) return undefined;
+    const entries = files.map(({ name }) => ({ name: name.replace("data/version-2/", ""), size: 0 }));
+    const newestLog = logsIn(entries).at(-1)?.zxid ?? -1;
+    const marks = marksIn(entries);
+    const isUnmet = marks.some(({ zxid, isOfLog }) => zxid > snapshot || (isOfLog && zxid > newestLog));
+    return isUnmet ? Math.max(...marks.map(({ zxid }) => zxid)) : undefined;
   }
   snapshotOf(host: string): number {
     return this.#servers.of(host).snapshot;

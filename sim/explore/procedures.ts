@@ -302,10 +302,10 @@ function missingMounts(draft: ProcedureDraft): Result {
   draft.ensemble = { recoverFromBestCopy: true, autoRepair: true };
   draft.create(servers);
   draft.stop(lagging);
+  // The leader has noticed their absence by then.
+  draft.add({ op: "awaitLeader", servers: current, after: 50 });
   draft.write(current);
-  // Only a graceful stop shows that a member is ahead of an intact one (limit: rollback).
-  if (unmounted === current) draft.add({ op: "stop", servers: current });
-  else draft.stop(current);
+  draft.stop(current);
   draft.begin();
   draft.add({ op: "unmountLogs", servers: unmounted });
   draft.startInAnyOrder(servers);

@@ -275,7 +275,10 @@ export class EnsembleRun {
     const usable = this.ensemble.names.filter((host) => !waiting.includes(host) && !this.faulty.includes(host));
     if (!this.checkers.voters.current.isQuorum(new Set(usable))) return !this.#mustAcceptLoss(usable);
     // Later txns on a voter without epochs leave the choice to an operator (limit: waits-for-data).
-    const isAhead = (host: string): boolean => usable.every((one) => truth.lastOf(host) > truth.lastOf(one));
+    const isAhead = (host: string): boolean =>
+      usable.every(
+        (one) => truth.lastOf(host) > Math.max(truth.lastOf(one), packZxid(truth.epochOf(one, "acceptedEpoch"), 0)),
+      );
     if ([...repairs.withoutEpochs].some(isAhead)) return true;
     // A reconfiguration that is logged and not committed needs a quorum of its voters too. The damaged ones may not know it.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);

@@ -12,11 +12,12 @@ const stop = (sites) => Promise.all(sites.map(({ server }) => server.stop()));
 const lossTimeOf = async (site) => Number(/loss_accepted_timestamp_seconds\t(\d+)/.exec(await site.word("mntr"))[1]);
 
 /** All three are stopped, and the last lacks /late. */
-async function stopWithLaggingMember(sites) {
+async function stopWithLaggingMember(sites, end = "stop") {
   await (await sites[2].connect()).create("/early");
   await sites[2].server.stop();
+  await eventually(async () => expect(await sites[0].word("mntr")).toContain("synced_followers\t1"));
   await (await sites[0].connect()).create("/late");
-  await stop(sites.slice(0, 2));
+  await Promise.all(sites.slice(0, 2).map(({ server }) => server[end]()));
   return sites;
 }
 
@@ -30,26 +31,29 @@ test("a first start waits for every voter, and does not speak of damage", async 
   for (const site of await leaderFirst(sites)) expect(site.log).not.toMatch(/damage|loss/);
 });
 
-test("members without their log disks wait beside an intact one that lags, and have every write afterwards", async () => {
-  const sites = await stopWithLaggingMember(await startThree(...SETTINGS));
-  const unmounted = sites.slice(0, 2);
-  for (const site of unmounted) fs.renameSync(site.path("log"), site.path("disk"));
-  await Promise.all(sites.map((site) => site.start()));
-  for (const site of unmounted) {
-    await eventually(() =>
-      expect(fs.readFileSync(site.path("data/version-2/lineage"), "utf8")).toContain("awaits logs"),
-    );
-    expect(await site.word("srvr why")).toContain(`on this server, it is ${site.path("log")}.`);
-  }
-  await stop(unmounted);
-  for (const site of unmounted) {
-    fs.rmSync(site.path("log"), { recursive: true });
-    fs.renameSync(site.path("disk"), site.path("log"));
-    await site.start();
-  }
-  for (const site of await leaderFirst(sites))
-    expect([await (await site.connect()).exists("/late"), await lossTimeOf(site)]).toEqual([expect.anything(), 0]);
-});
+test.each(["stop", "kill"])(
+  "after a %s, members without their logs wait beside an intact one that lags",
+  async (end) => {
+    const sites = await stopWithLaggingMember(await startThree(...SETTINGS), end);
+    const unmounted = sites.slice(0, 2);
+    for (const site of unmounted) fs.renameSync(site.path("log"), site.path("disk"));
+    await Promise.all(sites.map((site) => site.start()));
+    for (const site of unmounted) {
+      await eventually(() =>
+        expect(fs.readFileSync(site.path("data/version-2/lineage"), "utf8")).toContain("awaits logs"),
+      );
+      expect(await site.word("srvr why")).toContain(`Check that ${site.path("log")} is mounted.`);
+    }
+    await stop(unmounted);
+    for (const site of unmounted) {
+      fs.rmSync(site.path("log"), { recursive: true });
+      fs.renameSync(site.path("disk"), site.path("log"));
+      await site.start();
+    }
+    for (const site of await leaderFirst(sites))
+      expect([await (await site.connect()).exists("/late"), await lossTimeOf(site)]).toEqual([expect.anything(), 0]);
+  },
+);
 
 test("each member logs an accepted loss and shows it after a restart, but not an ordinary replacement", async () => {
   const sites = await startThree(...SETTINGS);

@@ -31,6 +31,7 @@ export function answerRequest(
   wait: WaitName | undefined,
   named: CopyName | undefined,
 ): CopyName | string {
+  if (wait === "logsAppeared") return "logs have appeared since this server started: restart it, so that it reads them";
   if (wait === undefined || !takesRequests(s, wait)) return "this server no longer waits for lost data";
   const all = [...s.voterCopies, ...s.contestedCopies];
   const best = copyNamed(s, wait, named);
@@ -42,7 +43,7 @@ export function answerRequest(
     return `server ${obstacle} runs Apache or a release before 0.3.0, so it takes no part in a choice, and its data may replace the copy or mix with it. Instead, follow ${cite("emptyMember")} for every member whose data you give up`;
   if (named !== undefined) return best ? named : `no voter that is present has the copy ${formatCopy(named)}`;
   const withData = all.filter(({ zxid }) => zxid > 0);
-  const sides = new Set(withData.map(({ id, isGivenUp }) => isGivenUp || id === s.seededAhead));
+  const sides = new Set(withData.map(({ id, isGivenUp }) => isGivenUp || id === s.seededVoterAhead));
   if (WAITS[wait].kind === "ensemble" || sides.size > 1)
     return "the members have two histories, so the command has to name one with --copy";
   const gone = bestOf(s.disconnectedCopies);
@@ -104,7 +105,7 @@ export function commandedCopy(s: Situation, copies: readonly Copy[]): Copy | und
  */
 export function chosenRival(s: Situation): Copy | undefined {
   if (s.commands.length === 0) return undefined;
-  const seeded = s.isElecting && s.hasAdopted && !s.member.data.isGivenUp ? s.seededAhead : undefined;
+  const seeded = s.isElecting && s.hasAdopted && !s.member.data.isGivenUp ? s.seededVoterAhead : undefined;
   const rivals = [...s.foreignCopies, ...s.voterCopies.filter(({ id }) => id === seeded)];
   const chosen = commandedCopy(s, [...s.voterCopies.filter(isIdentified), ...rivals]);
   if (chosen === undefined || !rivals.includes(chosen)) return undefined;
@@ -125,7 +126,7 @@ function unattendedCopy(s: Situation): Copy | undefined {
   const { view, servers, voterCopies } = s;
   if (!s.mayRecoverUnattended || copiesAwaitingLogs(view, voterCopies).length > 0) return undefined;
   if (servers.some(({ copy }) => copy.isGivenUp)) return undefined;
-  if (s.seededAhead !== undefined || mayElectWithNewVoters(s)) return undefined;
+  if (s.seededVoterAhead !== undefined || mayElectWithNewVoters(s)) return undefined;
   const best = bestCopy(view, voterCopies);
   const mayBeEmpty =
     s.member.dbAutocreate &&

@@ -5,7 +5,9 @@
 import type { Context, Millis } from "../../actor.ts";
 import type { Election } from "../../election/election.ts";
 import type { Vote } from "../../election/vote.ts";
-import { StorageError } from "../../storage/disk-runner.ts";
+import { haveLogsAppeared } from "../../storage/absent-logs.ts";
+import type { DiskIo, DiskJob } from "../../storage/disk-runner.ts";
+import { attempt, StorageError } from "../../storage/disk-runner.ts";
 import type { LossRecord } from "../../storage/loss-record.ts";
 import type { RoleHost } from "../../zab/role.ts";
 import type { Member } from "../../quorum/config-text.ts";
@@ -123,7 +125,7 @@ export class AcceptedLoss {
     if (s.member.activity === "between" || isWriting(s.member.state)) return;
     const waiting = this.#describe(s, wait);
     if (waiting !== undefined && commandedCopy(s, s.voterCopies) === undefined) this.#log(cx, waiting);
-    if (takesRequests(s, wait) || this.#taken !== undefined) this.#poll(cx);
+    if (takesRequests(s, wait) || s.member.data.missingLogs !== undefined || this.#taken !== undefined) this.#poll(cx);
     if (s.isServing) {
       if (waiting === undefined && this.#taken === undefined) this.checkAt = Infinity;
       return;
@@ -154,7 +156,7 @@ export class AcceptedLoss {
     };
     this.#host.disk.run(
       cx,
-      (io) => takeLossRequest(io, answer, () => outcomeOf(this.#life.rejoin.situation(), this.#taken), this.#unheard),
+      (io) => this.#takeRequest(io, answer),
       (then, copy) => {
         this.#isPolling = false;
         if (copy === undefined || copy instanceof StorageError || this.checkAt === Infinity) return;
@@ -164,6 +166,14 @@ export class AcceptedLoss {
         this.#setCommand(then, { copy, until });
       },
     );
+  }
+
+  *#takeRequest(io: DiskIo, answer: (named: CopyName | undefined) => CopyName | string): DiskJob<CopyName | undefined> {
+    const { absentLogs, state, isNeeded } = this.#host.repair;
+    if (absentLogs !== undefined && isNeeded)
+      state.update({ haveLogsAppeared: (yield* attempt(haveLogsAppeared(io, absentLogs))) === true });
+    const outcome = (): string => outcomeOf(this.#life.rejoin.situation(), this.#taken);
+    return yield* takeLossRequest(io, answer, outcome, this.#unheard);
   }
 
   #setCommand(cx: Context, command: OwnState["command"]): void {

@@ -9,7 +9,7 @@ import { isEmptyCopy } from "../loss-request.ts";
 /** A member's copy of the data. Copies are ranked by epoch and zxid, as votes are. */
 export interface Copy {
   readonly id: number;
-  /** The member has every txn that it acknowledged. Otherwise `zxid` is the last one that it can still read. */
+  /** The member votes with it, and has every txn that it acknowledged. Otherwise `zxid` is the last one that it can still read. */
   readonly isIntact: boolean;
   /** Its history has diverged from the ensemble's, and its member will set it aside. */
   readonly isGivenUp: boolean;

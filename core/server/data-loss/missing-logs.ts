@@ -17,7 +17,7 @@ function mayBeBestWithLogs({ missingLogs }: Copy, best: Copy): boolean {
   if (missingLogs === undefined) return false;
   const { epoch, reached, areAwaited } = missingLogs;
   if (epoch !== best.epoch) return epoch > best.epoch;
-  // After a crash, the logs may go further than the marks show. An intact copy still counts as the best, unless the members
-  // have waited before: the operator then mounts the disks in turn, and the first may be that of a member that lagged.
+  // A leader makes a mark when a voter leaves, and a voter when it stops. After a crash the logs may still go further. An
+  // intact copy counts as the best nevertheless, unless the members have waited: the operator then mounts the disks in turn.
   return reached > best.zxid || !best.isIntact || areAwaited;
 }

@@ -22,7 +22,7 @@ export interface Expectation {
 export function expectationOf(s: Situation, wait: WaitName | undefined, copy: CopyName): Expectation {
   const chosen = copyNamed(s, wait, copy);
   const spanIds = chosen?.ensemble?.spanIds ?? [];
-  const choosesSeeded = chosen?.id === s.seededAhead;
+  const choosesSeeded = chosen?.id === s.seededVoterAhead;
   const isRival = (one: Copy): boolean => one.isGivenUp || (chosen !== undefined && areForeign(one, chosen));
   const rivals = [...s.voterCopies, ...s.foreignCopies].filter((one) => choosesSeeded || isRival(one));
   const newest = rivals.flatMap(({ ensemble }) => ensemble?.spanIds.slice(-1) ?? []);

@@ -67,7 +67,7 @@ export function readOwnData(
     hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed,
   };
   const openChoice = lineage.openChoice && lineage.isStored ? lineage.openChoice : undefined;
-  const reached = history.isLoaded ? undefined : repair.missingLogsReach;
+  const reached = history.isLoaded ? undefined : repair.absentLogs?.reached;
   const missingLogs = reached === undefined ? undefined : { reached, areAwaited: lineage.areLogsAwaited };
   return Object.assign(history, {
     missingLogs,

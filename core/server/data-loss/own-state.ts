@@ -39,6 +39,10 @@ export interface OwnState {
   readonly command: { readonly copy: CopyName; readonly until: Millis } | undefined;
   /** It has dropped a pending reconfig at the operator's command, and has not served since. */
   readonly hasDroppedConfig: boolean;
+  /** Another member has reported `recoverFromBestCopy`. */
+  readonly hasUnattendedPeer: boolean;
+  /** Logs have appeared since the start found none. Only another start reads them. */
+  readonly haveLogsAppeared: boolean;
   /** The start loaded no txn. */
   readonly startedEmpty: boolean;
 }
@@ -90,6 +94,8 @@ export const INTACT: OwnState = {
   proxyVote: undefined,
   command: undefined,
   hasDroppedConfig: false,
+  hasUnattendedPeer: false,
+  haveLogsAppeared: false,
   startedEmpty: false,
 };
 

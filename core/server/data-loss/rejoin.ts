@@ -24,7 +24,7 @@ import { isAdopted, readOwnData } from "./own-data.ts";
 import type { Member, OwnStateCell } from "./own-state.ts";
 import { isHeld, stateAtStart } from "./own-state.ts";
 import type { Peer } from "./peers.ts";
-import { decodePeer } from "./peers.ts";
+import { decodePeer, describesData } from "./peers.ts";
 import { isPlausible, screen } from "./screening.ts";
 import { Situation } from "./situation.ts";
 import type { Action } from "./table.ts";
@@ -117,6 +117,7 @@ export class Rejoin {
   screen(cx: Context, from: number, n: Notification): Screened {
     const peer = decodePeer(from, n);
     if (this.#host.view.has(from)) this.#heard.set(from, peer);
+    if (describesData(peer) && peer.recoversUnattended) this.#state.update({ hasUnattendedPeer: true });
     let s = this.situation(cx.now);
     if (!s.isForeign(peer)) this.joined.onHeard(cx, from, n.report);
     // A role may have been writing its epoch when the loss was found. The promises are still needed then.
@@ -150,9 +151,9 @@ export class Rejoin {
         cx.facts.log("error", REPAIR_OF_GIVEN_UP, { evidence: action.evidence });
         return this.#life.onDataLost(cx);
       case "needRepair": {
-        const { damage, isListed, isSeeded } = action;
+        const { damage, isCertain, isSeeded } = action;
         if (isSeeded) cx.facts.mark?.("repairOfSeeded");
-        cx.facts.log(isListed ? "error" : "warn", isSeeded ? REPAIR_OF_SEEDED : REPAIR_OF_EMPTY, { damage });
+        cx.facts.log(isCertain ? "error" : "warn", isSeeded ? REPAIR_OF_SEEDED : REPAIR_OF_EMPTY, { damage });
         return this.#life.onDataLost(cx);
       }
       case "hold":

@@ -82,6 +82,9 @@ export class Situation implements WaitFacts {
   get needsRepair(): boolean {
     return this.member.state.damage !== undefined;
   }
+  get haveLogsAppeared(): boolean {
+    return this.member.data.missingLogs !== undefined && this.member.state.haveLogsAppeared;
+  }
   get lacksPromises(): boolean {
     return this.member.state.step === "asking";
   }
@@ -141,7 +144,7 @@ export class Situation implements WaitFacts {
    * A past voter that was given txns ("seeded") that are later than all the txns and epochs of a quorum of the others.
    * Every quorum has every committed txn, so that quorum has lost data, or the txns are foreign or uncommitted.
    */
-  get seededAhead(): number | undefined {
+  get seededVoterAhead(): number | undefined {
     const { view } = this;
     const { openChoice } = this.member.data;
     if (this.hasLeader) return undefined;

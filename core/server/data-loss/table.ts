@@ -19,10 +19,10 @@ import { waitOf } from "./waits.ts";
 export type Action =
   /** The member abstains from now on, and sets its files aside at the next synchronization. */
   | { readonly does: "giveUp"; readonly evidence: string }
-  /** It stores that an operator has to choose between two histories, or forgets it. */
+  /** It stores that an operator has to choose between two histories, and waits (`isHeld`). Without a `choice` the wait ends. */
   | { readonly does: "awaitChoice"; readonly choice: OpenChoice | undefined }
-  /** It abstains until a leader has repaired it. `isListed`: the loss is certain. */
-  | { readonly does: "needRepair"; readonly damage: string; readonly isListed: boolean; readonly isSeeded: boolean }
+  /** It abstains until a leader has repaired it. `isCertain`: it has had other data. */
+  | { readonly does: "needRepair"; readonly damage: string; readonly isCertain: boolean; readonly isSeeded: boolean }
   | { readonly does: "hold"; readonly hold: Hold | undefined }
   | { readonly does: "dropConfig" }
   /** It stores that the members wait for its missing logs. */
@@ -88,7 +88,7 @@ export const RULES: Readonly<Record<string, MessageRule | CheckRule>> = {
       if (!isListed || !mayHaveLostVolume(s, peer)) return undefined;
       const isSeeded = isSeededWithData(s);
       const damage = `server ${peer.id} knows this server as a member, so ${isSeeded ? "the data that it had has been replaced" : "its data is lost"}`;
-      return { does: "needRepair", damage, isListed, isSeeded };
+      return { does: "needRepair", damage, isCertain: true, isSeeded };
     },
   },
   emptyBesideApache: {
@@ -99,7 +99,7 @@ export const RULES: Readonly<Record<string, MessageRule | CheckRule>> = {
       const isEmptyVoter = s.isVoter && !s.member.data.hasEpoch;
       if (!mayHaveJoined || !isEmptyVoter || !mayHaveLostVolume(s, peer)) return undefined;
       const damage = `server ${peer.id} has a history, and does not record which members have joined`;
-      return { does: "needRepair", damage, isListed: false, isSeeded: isSeededWithData(s) };
+      return { does: "needRepair", damage, isCertain: false, isSeeded: isSeededWithData(s) };
     },
   },
   emptyStart: {
@@ -135,8 +135,9 @@ export const RULES: Readonly<Record<string, MessageRule | CheckRule>> = {
       // A server that has served goes on, so that files which are put on one member cannot stop a running ensemble.
       const mayVote = s.hasAdopted && s.isVoter && !s.needsRepair && openChoice?.kind !== "fork";
       if (hasServed || !mayVote || !s.isElecting || !isIdle(s)) return undefined;
-      const id = s.seededAhead;
-      if (id === openChoice?.id) return undefined;
+      const id = s.seededVoterAhead;
+      const isUnchanged = id === openChoice?.id;
+      if (isUnchanged) return undefined;
       return { does: "awaitChoice", choice: id === undefined ? undefined : { kind: "seeded", id } };
     },
   },
@@ -171,7 +172,8 @@ export const RULES: Readonly<Record<string, MessageRule | CheckRule>> = {
       const own = s.self.copy;
       const copy = own.isIntact ? undefined : acceptedCopy(s, wait);
       // A damaged copy gets the others' votes only after its own server has salvaged it.
-      if (copy === undefined || (!copy.isIntact && copy !== own)) return proxyVote && { does: "withdrawVote" };
+      if (copy === undefined || (!copy.isIntact && copy.id !== own.id))
+        return proxyVote === undefined ? undefined : { does: "withdrawVote" };
       const isCast =
         proxyVote?.leader === copy.id && proxyVote.peerEpoch === copy.epoch && proxyVote.zxid === copy.zxid;
       return isCast ? undefined : { does: "goOnFrom", copy, epoch: epochAfterLoss(s) };

@@ -81,6 +81,13 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
     ],
     START,
   ],
+  logsAppeared: (_facts, { dataDir, dataLogDir = dataDir }) => [
+    [
+      `logs have appeared in ${dataLogDir} since this server started without them`,
+      "Once all of them are there, stop this server, and start it with the command",
+    ],
+    START,
+  ],
   noQuorum: (facts) => [
     [
       `no answer from ${servers(absentVoters(facts))}`,
@@ -97,7 +104,7 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
       "Only if they are gone for good, the command drops that configuration, and any write that only they have",
     ]),
   seededAhead(facts, directories) {
-    const seeded = facts.voterCopies.find(({ id }) => id === facts.seededAhead)!;
+    const seeded = facts.voterCopies.find(({ id }) => id === facts.seededVoterAhead)!;
     const other = bestOf(facts.voterCopies.filter((copy) => copy !== seeded))!;
     const reason = [
       `server ${seeded.id} was given data up to ${formatZxid(seeded.zxid)}, ${WITH_LATER_WRITES}`,
@@ -114,12 +121,14 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
   logsMissing(facts, directories) {
     const ids = idsOf(copiesAwaitingLogs(facts.view, facts.voterCopies));
     const { dataDir, dataLogDir = dataDir } = directories;
-    const where = ids.includes(facts.view.myId) ? `on this server, it is ${dataLogDir}` : "the status there names it";
     const reason = [
-      ...describeLoss(facts),
-      `All transaction logs are missing on ${servers(ids)}`,
-      `Check that the log directory is mounted there: ${where}`,
-      "To keep every write, stop each such server, bring its logs back, and start it",
+      `the transaction logs are missing on ${servers(ids)}`,
+      ids.includes(facts.view.myId)
+        ? `Check that ${dataLogDir} is mounted`
+        : 'Run "vivarium status" there to see the directory',
+      "If a server has run without its mount before, its logs may lie under the mount point",
+      "To keep every write, first stop each such server, bring its logs back, and start it",
+      `Until then, ${describeLoss(facts).join(". ")}`,
     ];
     const best = bestVoter(facts);
     if (best === undefined || best.zxid === 0) return [[...reason, describeEmptyStart(facts, directories)], START];
@@ -190,8 +199,12 @@ function describeChoice({ view }: WaitFacts, directories: Directories, sides: re
 function describeAbsent(facts: WaitFacts): string[] {
   const absent = absentMembers(facts.view, facts);
   if (absent.length === 0) return [];
+  const when =
+    copiesAwaitingLogs(facts.view, facts.voterCopies).length > 0
+      ? "once the missing logs are back or known to be gone"
+      : "first if you can";
   return [
-    `There is no answer from ${servers(absent)}, ${MAY_BE_AHEAD}: start it first if you can, and if it still has its data`,
+    `There is no answer from ${servers(absent)}, ${MAY_BE_AHEAD}: start it ${when}, and if it still has its data`,
   ];
 }
 
@@ -227,9 +240,9 @@ function describeLoss(facts: WaitFacts): string[] {
   ];
   // Beside a seeded voter that no longer answers, intact voters abstain too.
   const lines =
-    facts.seededAhead === undefined
+    facts.seededVoterAhead === undefined
       ? [causes.join("; "), "The remaining voters are not a quorum"]
-      : [`server ${facts.seededAhead} was given data ${WITH_LATER_WRITES}`];
+      : [`server ${facts.seededVoterAhead} was given data ${WITH_LATER_WRITES}`];
   lines.push(...describeAbsent(facts));
   const observer = observerAhead(facts);
   if (observer === undefined) return lines;

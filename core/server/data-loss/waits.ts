@@ -19,9 +19,10 @@ export interface WaitFacts extends Copies {
   /** The leader's epoch is over for this server, and that leader will not step down for it. */
   readonly isLeaderOutdated: boolean;
   /** A voter that was given later txns than a quorum of the others has. */
-  readonly seededAhead: number | undefined;
+  readonly seededVoterAhead: number | undefined;
   /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
   readonly lacksPromises: boolean;
+  readonly haveLogsAppeared: boolean;
   readonly newMembers: readonly number[];
 }
 
@@ -29,7 +30,7 @@ export interface WaitFacts extends Copies {
  * - `quorum`: too few voters are reachable;
  * - `config`: enough are for the active configuration, but not for a proposed one;
  * - `data`: too few of them have their data;
- * - `repair`: there is a leader, which this member may not follow yet;
+ * - `repair`: there is a leader, which this member may not follow yet, or the member needs a restart;
  * - `ensemble`: some members have the data of another ensemble, or a fork of this one's. This member may serve meanwhile;
  * - `progress`, `failure`: this member is on its way to a role, or its roles fail. See role-waits.ts.
  */
@@ -41,6 +42,7 @@ export type WaitName =
   | "leaderConfigOlder"
   | "leaderEpochOlder"
   | "lostEpochs"
+  | "logsAppeared"
   | "noQuorum"
   | "pendingConfig"
   | "seededAhead"
@@ -106,6 +108,13 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     wayOut: "Start that voter, or wait for twice `initLimit`.",
     applies: (facts) => facts.hasLeader && facts.lacksPromises && absentVoters(facts).length > 0,
   },
+  logsAppeared: {
+    kind: "repair",
+    says: "logs have appeared in",
+    cause: "The member started without its logs, and they were mounted or copied while it ran.",
+    wayOut: "Once all of its logs are there, restart it.",
+    applies: ({ hasLeader, haveLogsAppeared }) => haveLogsAppeared && !hasLeader,
+  },
   noQuorum: {
     kind: "quorum",
     says: "Run the command on each absent voter that has its data",
@@ -126,7 +135,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     says: "that the other voters have never had",
     cause: "One voter was restored offline with later writes than the others have. No member serves.",
     wayOut: `[Choose a side](${linkTo("twoEnsembles")}).`,
-    applies: (facts) => isQuorumLost(facts) && facts.voterCopies.some(({ id }) => id === facts.seededAhead),
+    applies: (facts) => isQuorumLost(facts) && facts.voterCopies.some(({ id }) => id === facts.seededVoterAhead),
   },
   chosenAbsent: {
     kind: "data",
@@ -137,7 +146,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
   },
   logsMissing: {
     kind: "data",
-    says: "All transaction logs are missing on",
+    says: "the transaction logs are missing on",
     cause: "A voter that may have the best copy finds none of its logs, as when their disk is not mounted.",
     wayOut: `[Bring the logs back](${linkTo("missingLogs")}).`,
     applies: (facts) => isQuorumLost(facts) && copiesAwaitingLogs(facts.view, facts.voterCopies).length > 0,

@@ -79,7 +79,7 @@ export class Inspector {
     this.#suspects = new Map(suspects.map(({ name }) => [name, (this.#suspects.get(name) ?? 0) + 1]));
     if (first !== undefined) {
       const fields = { file: displayName(first.name, this.#parts.config.description), others: others.length };
-      io.cx.facts.log("warn", "another process has written a file here, which a restart would not use", fields);
+      io.cx.facts.log("warn", "another process has written a file here, which this server has not read", fields);
     }
     if (losses.length > 0 || files.some(({ state }) => state === "removed")) yield* io.must(io.cx.reclaim!());
   }

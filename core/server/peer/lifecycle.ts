@@ -415,8 +415,7 @@ export class PeerLifecycle {
     if (!this.#finishDiskWork(cx, settling)) return;
     if (next.kind === "stop") this.files.requestLast();
     if (this.files.isPending) return next.kind === "stop" ? this.#halt(cx) : undefined;
-    const hasOwnFiles = !settling.wasInstalling && this.files.restored.length === 0;
-    if (next.kind === "stop" && hasOwnFiles && !this.#stopMark.finish(cx, this.recovered.log.durableZxid)) return;
+    if (next.kind === "stop" && !this.#finishStopMark(cx, settling)) return;
     for (const proposal of bugs.skipFastForward ? [] : unapplied) {
       if (proposal.request.zxid > durableAtEnd && bugs.logOutlivesRole) continue;
       this.beforeApply(proposal);
@@ -427,6 +426,11 @@ export class PeerLifecycle {
     if (!("designated" in next) || repair.isNeeded) return this.#backOff(cx);
     if (next.designated === undefined || !view.current.isVoter(next.designated)) return this.lookForLeader(cx);
     this.takeRole(cx, { ...this.election.vote, leader: next.designated });
+  }
+
+  #finishStopMark(cx: Context, settling: Settling): boolean {
+    if (settling.wasInstalling || this.files.restored.length > 0) return true;
+    return this.#stopMark.finish(cx, this.recovered.log.durableZxid, (then) => this.#settle(then, settling));
   }
 
   #settleWithoutRole(cx: Context, next: Next): void {

@@ -1,12 +1,15 @@
 /**
- * A voter with `recoverFromBestCopy` marks the end of its log when it stops. If it then starts without its logs, the
+ * With `recoverFromBestCopy`, a voter marks the end of its log when it stops. If it then starts without its logs, the
  * members can tell whether another copy has as much (data-loss/missing-logs.ts).
  */
-import type { Context } from "../../actor.ts";
+import type { Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf } from "../../base/zxid.ts";
 import { markReached } from "../../storage/history-marks.ts";
 import type { PeerParts } from "./parts.ts";
+
+/** A stalled dataDir delays a stop for no longer. */
+const WAIT_MAX: Millis = 2000;
 
 export class StopMark {
   readonly #parts: PeerParts;
@@ -16,8 +19,8 @@ export class StopMark {
     this.#parts = parts;
   }
 
-  /** Returns whether the server may halt. A failed write does not prevent that. */
-  finish(cx: Context, durable: Zxid): boolean {
+  /** Returns whether the server may halt. Ask again after each disk operation, and when `onOverdue` is called. */
+  finish(cx: Context, durable: Zxid, onOverdue: (cx: Context) => void): boolean {
     if (this.#state === "unwritten" && this.#isWanted && counterOf(durable) > 0) {
       this.#state = "writing";
       this.#parts.disk.run(
@@ -25,13 +28,21 @@ export class StopMark {
         (io) => markReached(io, [], durable),
         () => void (this.#state = "ended"),
       );
+      this.#parts.disk.run(
+        cx,
+        (io) => io.sleep(WAIT_MAX),
+        (then) => {
+          this.#state = "ended";
+          onOverdue(then);
+        },
+      );
     }
     return this.#state !== "writing";
   }
 
   get #isWanted(): boolean {
-    const { config, ensemble, lineage, repair, view } = this.#parts;
+    const { config, lineage, repair, view } = this.#parts;
     const hasOwnLog = lineage.hasServed && !repair.isNeeded && view.isVoter(view.myId);
-    return hasOwnLog && ensemble.recoverFromBestCopy === true && config.forceSync !== false;
+    return hasOwnLog && repair.isUnattended && config.forceSync !== false;
   }
 }

@@ -100,7 +100,7 @@ export class DiskFile {
   failure: DiskError | undefined;
   /** The number of the last request that the process made before it was notified of the failure. */
   failureToldAt: number = Infinity;
-  /** @internal The first write that a power loss has not kept whole. */
+  /** @internal The first write that a power loss has not kept whole, until the file is cut. */
   tornWrite: Write | undefined;
 
   get size(): number {
@@ -143,6 +143,7 @@ export class DiskFile {
   truncate(length: number): void {
     if (length !== this.size) this.#change({ kind: "resize", size: length });
     this.#position = length;
+    this.tornWrite = undefined;
   }
   read(offset: number, length: number): Uint8Array {
     return this.#current.read(offset, length);

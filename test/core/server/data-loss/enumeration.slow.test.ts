@@ -6,13 +6,14 @@ import { sample } from "../../../support/size.ts";
 import { check, combinations, UNDETECTED } from "./enumeration.ts";
 
 const ALL = [...combinations()];
-/** The other tests of this folder have these rows. They need a reconfiguration, five voters, or a member that stops again. */
+/** The other tests of this folder have these rows. They need a reconfiguration, five voters, a mount, or a member that stops again. */
 const ELSEWHERE = [
   "configDropped",
   "pendingConfig",
   "leaderUnknown",
   "leaderConfigOlder",
   "lostEpochs",
+  "logsAppeared",
   "chosenAbsent",
   "noData",
   "observerApart",

@@ -29,10 +29,38 @@ test("a member without logs names their directory, and reports after a restart t
   const bench = withoutLogs().meet(damaged(z(1, 2)), EMPTIED);
   const { name, reason } = bench.member.waiting;
   expect([name, bench.votesFor]).toEqual(["logsMissing", 0]);
-  expect(reason).toContain(`on this server, it is ${bench.config.description.dataLogDir}`);
+  expect(reason).toContain(`Check that ${bench.config.description.dataLogDir} is mounted`);
   expect(bench.boot(...UNATTENDED).meet(intact(LAST), EMPTIED).votesFor).toBe(0);
   expect(bench.says.missingLogs).toEqual({ reached: z(1, 1), areAwaited: true });
   expect([bench.acceptLoss("a:0x100000003"), bench.votesFor]).toEqual(["taken", 2]);
+});
+
+test("logs that the snapshot has superseded do not stand in for the missing ones", () => {
+  const bench = new MemberBench().withData().withData(["/later"]);
+  const logs = bench
+    .names()
+    .filter((name) => name.includes("/log."))
+    .toSorted();
+  expect(logs).toHaveLength(2);
+  bench.delete(logs[1]);
+  expect([bench.boot(...UNATTENDED).meet(EMPTIED, EMPTIED).votesFor, bench.member.waiting.name]).toEqual([
+    0,
+    "logsMissing",
+  ]);
+});
+
+test("a member whose logs appear while it runs asks for a restart, and accepts no loss", () => {
+  const bench = new MemberBench().withData();
+  const log = bench.names().find((name) => name.includes("/log."));
+  const bytes = bench.read(log);
+  withoutLogs(bench)
+    .meet(intact(z(1, 0)), EMPTIED)
+    .write(log, bytes);
+  expect([bench.acceptLoss(), bench.member.waiting.name]).toEqual([
+    expect.stringContaining("restart it"),
+    "logsAppeared",
+  ]);
+  expect(bench.boot(...UNATTENDED).meet(EMPTIED).says.lastZxid).toBe(LAST);
 });
 
 test("an intact best copy is accepted although its member starts last", () => {

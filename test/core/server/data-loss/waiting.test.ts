@@ -140,7 +140,7 @@ test.each([
     /Start all members before you choose/,
   ],
   ["voters that it has not heard since it began to serve", { isServing: true, voters: [ONE] }, /^$/],
-  ["a leader and a seeded voter", { hasLeader: true, voters: [ONE, intact(2, z(5, 1))], seededAhead: 2 }, /^$/],
+  ["a leader and a seeded voter", { hasLeader: true, voters: [ONE, intact(2, z(5, 1))], seededVoterAhead: 2 }, /^$/],
   ["a leader and data that was given up", { hasLeader: true, voters: [emptied(1), GIVEN_UP] }, /^$/],
   [
     "an intact quorum and unreadable data",
@@ -169,12 +169,12 @@ test.each([
   ],
   [
     "a seeded voter",
-    { voters: [ONE, { ...intact(2, z(5, 1)), isIntact: false }], seededAhead: 2 },
+    { voters: [ONE, { ...intact(2, z(5, 1)), isIntact: false }], seededVoterAhead: 2 },
     /^server 2 was given data up to 0x500000001.*--copy a:0x500000001.*--copy a:0x100000007/,
   ],
   [
     "a seeded voter that is down",
-    { voters: [ONE, emptied(2)], seededAhead: 3 },
+    { voters: [ONE, emptied(2)], seededVoterAhead: 3 },
     /^server 3 was given data with writes/,
   ],
   [
