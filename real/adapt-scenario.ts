@@ -6,7 +6,7 @@ import { WRITTEN_INDEX } from "../sim/base/repeat.ts";
 /** The names of all fields in milliseconds, in clients, faults and configurations. */
 const TIMES: ReadonlySet<string> = new Set(
   (
-    "calmAt at sessionTimeout from holds ttl lasts down by tail stale within notWithin until " +
+    "calmAt at sessionTimeout reconnectDelayMax from holds ttl lasts down by tail stale within notWithin until " +
     "tickTime minSessionTimeout maxSessionTimeout containerCheckInterval purgeInterval flushDelay " +
     "electionConnectTimeout finalizeWait minNotificationInterval maxNotificationInterval " +
     "observerElectionDelay observerReconnectDelay leaderConnectRetryDelay maxTimeToWaitForEpoch"

@@ -229,9 +229,10 @@ class RealRun {
   }
 
   #client(name: string, ports: ReadonlyMap<string, number>, program: Program, plan: typeof READER): RealClient {
-    const { pipeline, sessionTimeout, readOnly = false, dialect } = plan;
+    const { pipeline, sessionTimeout, readOnly = false, dialect, reconnectDelayMax } = plan;
     const client = new SimClient({
       dialect,
+      reconnectDelayMax,
       name,
       pipeline,
       sessionTimeout,

@@ -18,6 +18,7 @@ import { ELECTIONS } from "./elections.ts";
 import { EPOCHS } from "./epochs.ts";
 import { FORMER_NAMES } from "./former-names.ts";
 import { HISTORIES } from "./histories.ts";
+import { INCIDENTS } from "./incidents.ts";
 import { PROCEDURES } from "./procedures.ts";
 import { READS } from "./reads.ts";
 import { RECONFIGURATION } from "./reconfiguration.ts";
@@ -55,6 +56,7 @@ export const THEMES: readonly Theme[] = [
   { title: "Operators' procedures", stories: PROCEDURES },
   { title: "Reads, watches and ordering", stories: [...READS, ...DEPOSED_LEADERS] },
   { title: "Observers, clocks and networks", stories: ENVIRONMENT },
+  { title: "Incidents of production size", stories: INCIDENTS },
 ];
 /** Every scenario of the catalogue. */
 export const SCENARIOS: readonly NamedScenario[] = THEMES.flatMap(({ stories }) => stories);

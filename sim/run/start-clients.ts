@@ -30,7 +30,7 @@ export function startClients(
   const { juteMaxBuffer: frameMax = DEFAULT_SERVER_CONFIG.juteMaxBuffer } = scenario.config;
   const hasSides = misbehaves(scenario) || scenario.phases?.includes("aftermath") === true;
   return scenario.clients.map((plan, i) => {
-    const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, dialect } = plan;
+    const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, dialect, reconnectDelayMax } = plan;
     const name = names[i]!;
     const takenAt: number[] = [];
     history.stepsTakenAt.set(name, takenAt);
@@ -46,7 +46,7 @@ export function startClients(
             requestTimeoutUntil: scenario.calmAt + (plays === undefined ? DONE_WITHIN : 0),
             login: plan.sasl === true ? () => clientLogin(options.prng) : undefined,
           })
-        : new SimClient({ ...options, readOnly, dialect, timeouts: sessionTimeoutsOf(scenario) });
+        : new SimClient({ ...options, readOnly, dialect, reconnectDelayMax, timeouts: sessionTimeoutsOf(scenario) });
     world.addHost({ name, boot: () => side?.around(client) ?? client }).start();
     return client;
   });

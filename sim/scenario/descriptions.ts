@@ -161,6 +161,11 @@ const CLIENT: Keys<keyof ClientPlan> = {
     "three times for 50 ms.",
   ],
   sessionTimeout: ["The session timeout that the client asks for."],
+  reconnectDelayMax: [
+    "Makes the client back off. It waits for a random time before it reconnects, and the range of that time doubles",
+    "after each failed attempt, up to this value. Real clients use about 1000. Without this key, a client reconnects",
+    "within 30 ms, and a library client backs off up to an eighth of its `sessionTimeout`.",
+  ],
   pipeline: ["The largest number of requests in flight."],
   expect: [
     "The watch events that the client `gets` or `misses`.",

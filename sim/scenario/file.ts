@@ -93,11 +93,14 @@ type ScenarioFile = Omit<Scenario, "network" | "disk" | "clocks"> & {
   readonly clocks: readonly object[];
 } & Partial<Record<"version" | "failure" | "$schema", unknown>>;
 
+/** Ten minutes. */
+const RECONNECT_DELAY_MAX = 600_000;
 const CLIENT = {
   sessionTimeout: v.optional(millis, DEFAULT_CLIENT.sessionTimeout),
   pipeline: v.optional(count, DEFAULT_CLIENT.pipeline),
   steps: v.optional(v.array(stepSchema), []),
   plays: v.exactOptional(recipeSchema),
+  reconnectDelayMax: v.exactOptional(atMost(count, RECONNECT_DELAY_MAX)),
   readOnly: v.exactOptional(flag),
   library: v.exactOptional(flag),
   chroot: v.exactOptional(v.pipe(text, v.regex(/^(\/[\w-]+)+$/, 'expected a path such as "/app"'))),

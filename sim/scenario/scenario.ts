@@ -29,6 +29,8 @@ export interface ClientPlan {
   readonly steps: readonly Step[];
   /** A recipe, such as a lock, that it runs instead of steps. */
   readonly plays?: RecipePlan;
+  /** It backs off: the range of its random reconnect delay doubles up to this. Default: 30, or with `library` an eighth of `sessionTimeout`. */
+  readonly reconnectDelayMax?: Millis;
   /** Accepts a read-only server. Default: false. */
   readonly readOnly?: boolean;
   /** Uses the client library (core/client) instead of speaking the protocol itself. Default: false. */
@@ -156,8 +158,8 @@ export const FEATURES = [
 
 /** The time after `calmAt` within which clients must finish. Recipes may have to wait for each other many times. */
 export const DONE_WITHIN: Millis = 60_000;
-/** Faults must heal within 30 minutes. A longer run would hit the event limit and be reported as endless. */
-export const HEAL_TIME_MAX: Millis = 1_800_000;
+/** Faults must heal within a day. */
+export const HEAL_TIME_MAX: Millis = 86_400_000;
 export const DEFAULT_CLIENT: ClientPlan = Object.freeze<ClientPlan>({ sessionTimeout: 1000, pipeline: 4, steps: [] });
 export const DEFAULT_SCENARIO: Scenario = Object.freeze<Scenario>({
   name: "unnamed",

@@ -93,6 +93,8 @@ export class SimClient implements ScenarioClient {
   /** When the last packet in its session arrived. */
   #servedAt: Millis = 0;
   #wakeAt: Millis = 0;
+  /** The range of the next reconnect delay, before `reconnectDelayMax` caps it. */
+  #backoff: Millis = RECONNECT_DELAY;
   answered = 0;
   eventsReceived = 0;
   expired = 0;
@@ -344,6 +346,7 @@ export class SimClient implements ScenarioClient {
   }
 
   #onConnectResponse(cx: Context, r: Reader): void {
+    this.#backoff = RECONNECT_DELAY;
     const response = readConnectResponse(r);
     const { timeOut, sessionId, passwd, readOnly } = response;
     const { history, name, timeouts = [timeOut, timeOut] } = this.#options;
@@ -447,8 +450,15 @@ export class SimClient implements ScenarioClient {
     this.#hasWrongPassword = false;
     this.#readOnlyCheck = undefined;
     this.#frames.clear();
-    this.#wakeAt = cx.now + this.#options.prng.below(RECONNECT_DELAY);
+    this.#wakeAt = cx.now + this.#nextReconnectDelay();
     this.#program.onLost?.(expired, cx.now - this.#origin);
+  }
+
+  #nextReconnectDelay(): Millis {
+    const { prng, reconnectDelayMax = RECONNECT_DELAY } = this.#options;
+    const range = Math.min(this.#backoff, reconnectDelayMax);
+    this.#backoff = 2 * range;
+    return prng.below(range);
   }
 
   #forgetSession(): void {

@@ -17,6 +17,7 @@ export interface ScenarioClientOptions {
   /** The maximum number of requests in flight. */
   readonly pipeline: number;
   readonly sessionTimeout: Millis;
+  readonly reconnectDelayMax?: Millis | undefined;
   /** Absent: `backup` and `restore` steps do nothing. */
   readonly admin?: Admin | undefined;
   /** Absent: `misbehave` steps do nothing. */

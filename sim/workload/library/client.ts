@@ -236,7 +236,7 @@ export class LibraryClient implements ScenarioClient {
       },
       saslMechanism: login,
       connectTimeout: Infinity,
-      reconnectDelayMax: Math.ceil(sessionTimeout / RECONNECT_DELAYS_PER_TIMEOUT),
+      reconnectDelayMax: this.#options.reconnectDelayMax ?? Math.ceil(sessionTimeout / RECONNECT_DELAYS_PER_TIMEOUT),
       // The server's limit decides, as for other clients.
       requestBytesMax: Infinity,
       lastZxidSeen: this.#lastZxidSeen,

@@ -64,7 +64,7 @@ test.each<[string, string | RegExp]>([
   ['{"ensemble": {"maxConcurrentDiffSyncs": 0}}', "ensemble: expected maxConcurrentDiffSyncs to be 1 or more"],
   ['{"network": {"latency": [0, 5000000000]}}', "network.latency: expected [least, most], from 0 to 60000000"],
   ['{"clocks": [{"timerSlack": 1e15}]}', "clocks.0.timerSlack: expected 60000000 or less"],
-  ['{"calmAt": 1e15}', "calmAt: expected 1800000 or less"],
+  ['{"calmAt": 1e15}', "calmAt: expected 86400000 or less"],
   [
     '{"clients": [{"steps": [{"at": 1, "op": "create", "path": "/a", "data": 1e15}]}]}',
     "clients.0.steps.0.data: expected 16777216 or less",
