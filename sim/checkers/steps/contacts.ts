@@ -23,7 +23,11 @@ export interface Contact {
   isValidated: boolean;
 }
 
+const PRUNE_EVERY = 256;
+
 export class Contacts extends DefaultMap<string, Set<Contact>> {
+  #opened = 0;
+
   constructor() {
     super(() => new Set());
   }
@@ -39,6 +43,7 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
       reportedAt: -1,
       isValidated: false,
     };
+    if (++this.#opened % PRUNE_EVERY === 0) this.forEach(dropRepeatedAttempts);
     this.of(host).add(contact);
     return contact;
   }
@@ -51,5 +56,16 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
       if (isActive && (one.session === id || one.session === 0n) && granted === timeout) return true;
     }
     return false;
+  }
+}
+
+/** During an outage, a client repeats a handshake that is closed without an answer. The first explains as much as all. */
+function dropRepeatedAttempts(contacts: Set<Contact>): void {
+  const seen = new Set<string>();
+  for (const one of contacts) {
+    if (one.answeredAt >= 0 || !one.partial.isClosed) continue;
+    const handshake = `${one.session} ${one.timeout}`;
+    if (seen.has(handshake)) contacts.delete(one);
+    else seen.add(handshake);
   }
 }

@@ -26,6 +26,10 @@ export class PartialRequest {
     this.#now = now;
   }
 
+  get isClosed(): boolean {
+    return this.#serverEnd.open === false;
+  }
+
   /** `timeout` is the one that the session was granted. */
   mayHaveRenewed(since: Micros, timeout: Millis): boolean {
     if (!this.#decoder.isMidRequest) return false;
