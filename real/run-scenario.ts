@@ -8,13 +8,20 @@ import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Address, Millis } from "../core/actor.ts";
 import { Prng } from "../core/base/prng.ts";
-import { expiryLimitOf, recoveryLimitOf, sessionTimeoutsOf, silenceLimitOf } from "../sim/scenario/bounds.ts";
+import {
+  expiryLimitOf,
+  recoveryLimitOf,
+  sessionTimeoutsOf,
+  silenceLimitOf,
+  serviceLimitOf,
+  workLimitOf,
+} from "../sim/scenario/bounds.ts";
 import type { Micros } from "../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../sim/base/time.ts";
 import { Marks } from "../sim/run/marks.ts";
 import type { Report, Violation } from "../sim/run/report.ts";
 import type { ClientPlan, Scenario } from "../sim/scenario/scenario.ts";
-import { clientsOf, DONE_WITHIN } from "../sim/scenario/scenario.ts";
+import { clientsOf } from "../sim/scenario/scenario.ts";
 import { EventLog } from "../sim/timeline/event-log.ts";
 import type { ClientEvents } from "../sim/timeline/event-log.ts";
 import type { TranscriptSource } from "../sim/timeline/transcript.ts";
@@ -254,10 +261,10 @@ class RealRun {
     await this.#expect("L1", "no leader that all servers follow", timeout, () => this.#events.allFollowLeader);
     const { clients } = this.#world;
     const served = (): boolean => clients.every(({ client }) => client.settled);
-    await this.#expect("L1", "clients do not finish", timeout + DONE_WITHIN, served);
+    await this.#expect("L1", "clients do not finish", timeout + workLimitOf(this.#scenario), served);
     await this.#awaitExpectations();
     clients.forEach((client, i) => client.play(new Script(livenessSteps(i, this.#scenario.ensemble))));
-    await this.#expect("L1", "clients are not served", timeout, served);
+    await this.#expect("L1", "clients are not served", serviceLimitOf(this.#scenario, timeout), served);
   }
 
   /** Checks what the scenario expects of unanswered steps, of the leader and of watch events. */

@@ -214,8 +214,7 @@ export class EnsembleRun {
   }
 
   runTo(until: Millis): void {
-    const end = runUntil(this.ensemble.world, this.verdict, until, () => false, Infinity);
-    if (end === "events") this.report("L1", finding`the run exceeds its event limit`);
+    runUntil(this.ensemble.world, this, until, () => false, Infinity);
   }
 
   expect(invariant: InvariantId, otherwise: Finding, within: Millis, condition: () => boolean): void {
@@ -225,9 +224,7 @@ export class EnsembleRun {
 
   /** Returns "when" if the condition was met, or else the limit that ended the wait. */
   runUntil(within: Millis, condition: () => boolean): string {
-    return this.isOver
-      ? "when"
-      : runUntil(this.ensemble.world, this.verdict, this.now + within, condition, POLL_MICROS);
+    return this.isOver ? "when" : runUntil(this.ensemble.world, this, this.now + within, condition, POLL_MICROS);
   }
 
   /** Faults have emptied the voters. They wait for an operator, even if no observer lists them as joined. */

@@ -1,6 +1,7 @@
 /** What the runs of an ensemble, a standalone server and a procedure have in common. */
 import type { Millis } from "../../core/actor.ts";
 import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import { DiskTruth } from "../checkers/disk-truth.ts";
 import type { EnsembleOptions } from "../ensemble/ensemble.ts";
 import { ensembleOptionsIn } from "../ensemble/ensemble.ts";
@@ -8,9 +9,8 @@ import type { Simulator } from "../faults/simulator.ts";
 import { featureSettings } from "../scenario/features.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
+import { eventLimitOf, explainEventLimit } from "./event-limit.ts";
 import type { Verdict } from "./verdict.ts";
-
-export const EVENTS_MAX = 2_000_000;
 
 export function serverOptionsOf(scenario: Scenario, audit: string[]): Omit<EnsembleOptions, "boot"> {
   return {
@@ -35,7 +35,7 @@ export function afterDelays({ delayLeft }: Simulator, limit: Millis): Millis {
 /** Runs until a violation, or until `condition` holds at one of its polls. Returns "when" then, or else the limit. */
 export function runUntil(
   world: Simulator,
-  verdict: Verdict,
+  { scenario, verdict }: { readonly scenario: Scenario; readonly verdict: Verdict },
   until: Millis,
   condition: () => boolean,
   poll: Micros = 0,
@@ -47,5 +47,8 @@ export function runUntil(
     nextPoll = world.now + poll;
     return condition();
   };
-  return world.run({ until, events: EVENTS_MAX, when });
+  const events = eventLimitOf(scenario, until - world.now / MICROS_PER_MILLI);
+  const end = world.run({ until, events, when });
+  if (end === "events") verdict.reportUnexcused("L1", explainEventLimit(scenario, events));
+  return end;
 }

@@ -14,14 +14,14 @@ import { StandaloneLog } from "../checkers/standalone-log.ts";
 import { Ensemble } from "../ensemble/ensemble.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import { checkHistory, rulesOf } from "../checkers/history/check-history.ts";
-import { aftereffectsOf, expiryLimitOf } from "../scenario/bounds.ts";
+import { aftereffectsOf, expiryLimitOf, serviceLimitOf, workLimitOf } from "../scenario/bounds.ts";
 import { Crossings } from "./crossings.ts";
 import { checkAftermath } from "./phases/aftermath.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions } from "./report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { clientsOf, DONE_WITHIN } from "../scenario/scenario.ts";
+import { clientsOf } from "../scenario/scenario.ts";
 import { checkRestores } from "../checkers/history/restores.ts";
 import { checkListeners } from "../checkers/library/listeners.ts";
 import type { RestoreCall } from "../workload/admin.ts";
@@ -44,7 +44,7 @@ import { SessionSteps } from "../checkers/steps/session-steps.ts";
 import { standaloneRecovery } from "../checkers/recovery-check/subjects.ts";
 import { Verdict } from "./verdict.ts";
 import { finding } from "../base/finding.ts";
-import { afterDelays, diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
+import { afterDelays, diskRecordOf, runUntil, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
 import { checkExpectations, expectationsEndOf } from "./expectations.ts";
 import { mustHold } from "../checkers/waivers/exceptions.ts";
@@ -157,9 +157,9 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       }
       return verdict.isOver || done();
     };
-    return world.run({ until: now() + lasts, events: EVENTS_MAX, when });
+    return runUntil(world, { scenario, verdict }, now() + lasts, when);
   };
-  const expect = (otherwise: string, done: () => boolean, within = WAIT_LIMIT): boolean => {
+  const expect = (otherwise: string, done: () => boolean, within = serviceLimitOf(scenario, WAIT_LIMIT)): boolean => {
     if (run(afterDelays(world, within), done) !== "when") report("L1", finding`${otherwise}`);
     return !verdict.isOver;
   };
@@ -177,9 +177,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const refusedSince = (time: number): boolean =>
     history.calls.some(({ asked, err }) => asked >= time && err === Code.NOTREADONLY);
   const hasAftermath = scenario.phases?.includes("aftermath") === true;
+  const unchecked: string[] = [];
   const stayHealthy = (): void => {
     run(afterDelays(world, aftereffectsOf(scenario)), () => false);
-    checkAftermath({ scenario, ensemble, clients, history, crossings, report, runUntil: run }, () => {
+    checkAftermath({ scenario, ensemble, clients, history, crossings, report, unchecked, runUntil: run }, () => {
       if (!serveAll()) report("L9", finding`a request gets no reply from a healthy server`);
     });
     clients[0]!.setProgram(new Script([{ at: 0, op: "abandon" }]));
@@ -207,7 +208,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     if (!isChecked() && run(afterDelays(world, NOTICED_WITHIN), isChecked) !== "when")
       report("F8", finding`removed files are not written again`);
     const isFinished = (): boolean => settled() || (hasLostData() && openStepsOf(scenario, history).length === 0);
-    expect("clients do not finish", isFinished, DONE_WITHIN + WAIT_LIMIT);
+    expect("clients do not finish", isFinished, workLimitOf(scenario) + WAIT_LIMIT);
     awaitExpectations();
     if (hasLostData() && !settled()) return report("L1", finding`clients do not finish`);
     if (verdict.isOver) return;
@@ -235,7 +236,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   };
 
   ensemble.start();
-  if (run(scenario.calmAt, () => false) === "events") report("L1", finding`the run exceeds its event limit`);
+  run(scenario.calmAt, () => false);
   if (verdict.isOver) awaitExpectations();
   else checkLiveness();
   // A zxid is used again if a crash came before the commit point, so only its last use can have taken effect.
@@ -260,6 +261,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   timing.addPremises(premises);
   const uncheckedSteps = [
     handshakes.unchecked,
+    ...unchecked,
     log.restored.size > 0 && history.callers.length > 0 && "the library's listeners in a run with a restore",
     probes.conformance.length > 0 && "the steps during conformance probes",
   ].filter((part) => typeof part === "string");

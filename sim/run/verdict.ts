@@ -57,6 +57,11 @@ export class Verdict {
     if (exception !== undefined) this.#stall = this.#violation;
   };
 
+  /** Ends the run, whatever its faults have waived. */
+  readonly reportUnexcused: ReportViolation = (invariant, found) => {
+    this.#violation ??= violationOf(invariant, found, this.#run.now());
+  };
+
   readonly reportStep: ReportStep = (invariant, found, countsQuorum = false) => {
     if (countsQuorum || STEP_RULES.includes(invariant)) this.report(invariant, found);
     else this.reportWrongStep(invariant, found);

@@ -7,19 +7,29 @@ import type { Waivers } from "../faults/waivers.ts";
 import { waiversOf } from "../faults/waivers.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { targetsOf, traitsOf } from "../faults/table.ts";
-import type { Scenario } from "./scenario.ts";
-import { serversOf } from "./scenario.ts";
+import type { ClientPlan, Scenario } from "./scenario.ts";
+import { DONE_WITHIN, serversOf } from "./scenario.ts";
 import { LOSS_DELAY_MAX } from "../world/network/impairments.ts";
 
 /** A margin for the slowest disks and networks that are generated, on which a write takes up to `USUAL_WRITE`. */
 const MARGIN: Millis = 400;
 const USUAL_WRITE: Millis = 50;
+/** The most requests in one round of a recipe, apart from those that another client's round causes. */
+const REQUESTS_PER_ROUND = 8;
+/** A client picks servers at random, and a healthy one may refuse it. */
+const CONNECT_ATTEMPTS = 10;
+/** The phase `idle` does not wait out a longer timeout. */
+const IDLE_MAX: Millis = 600_000;
 
 /** By how much longer a write can take on the scenario's network and disks. Every time limit grows with it. */
-export function slownessOf({ network, disk }: Scenario): Millis {
+export function slownessOf(scenario: Scenario): Millis {
+  return Math.max(0, writeTimeOf(scenario) - USUAL_WRITE);
+}
+
+function writeTimeOf({ network, disk }: Scenario): Millis {
   // A write crosses four links, and may wait for an fsync that is under way.
   const write = 4 * network.latency[1] + 2 * (disk.append[1] + disk.sync[1] + disk.names[1] + disk.notify[1]);
-  return Math.max(0, Math.ceil(write / MICROS_PER_MILLI) - USUAL_WRITE);
+  return Math.ceil(write / MICROS_PER_MILLI);
 }
 
 /** A client probe expects each reply within a second, and its sessions are short. */
@@ -27,9 +37,54 @@ export function isTooSlowForProbes(scenario: Scenario): boolean {
   return slownessOf(scenario) > Math.min(MARGIN, tickOf(scenario.config));
 }
 
+/** The phase `aftermath` needs connections that outlast several writes in a row. */
+export function isTooSlowForAftermath(scenario: Scenario): boolean {
+  const shortest = Math.min(...scenario.clients.map((client) => grantedTimeoutOf(scenario, client)));
+  return slownessOf(scenario) > Math.min(Math.max(MARGIN, shortest / 10), tickOf(scenario.config));
+}
+
 /** The time limit for electing a leader and synchronizing all servers. */
 export function recoveryLimitOf(scenario: Scenario): Millis {
   return 6000 + 4 * timeoutsOf(scenario) + 20 * slownessOf(scenario);
+}
+
+/** The time limit, of at least `least`, for clients to notice a half-open connection, reconnect and be served. */
+export function serviceLimitOf(scenario: Scenario, least: Millis): Millis {
+  const { clients } = scenario;
+  const timeouts = clients.map((client) => Math.max(client.sessionTimeout, grantedTimeoutOf(scenario, client)));
+  const backoff = Math.max(0, ...clients.map(({ reconnectDelayMax = 0 }) => reconnectDelayMax));
+  return Math.max(least, Math.max(0, ...timeouts) + MARGIN + 20 * slownessOf(scenario)) + CONNECT_ATTEMPTS * backoff;
+}
+
+/** The time limit after `calmAt` for the clients' steps and recipes, all of which an outage may have held up. */
+export function workLimitOf(scenario: Scenario): Millis {
+  const { clients, calmAt, config } = scenario;
+  // A request through a learner crosses six links.
+  const request = Math.ceil(1.5 * writeTimeOf(scenario)) + (config.flushDelay ?? 0);
+  let lastDue = calmAt;
+  let longestScript = 0;
+  // The clients of a recipe take turns.
+  let allRounds = 0;
+  for (const client of clients) {
+    const { steps, plays } = client;
+    lastDue = steps.reduce((last, { at }) => Math.max(last, at), Math.max(lastDue, plays?.from ?? 0));
+    if (plays === undefined) longestScript = Math.max(longestScript, requestsOf(client) * request);
+    else allRounds += plays.times * plays.holds + requestsOf(client) * request;
+  }
+  // A lock may still belong to the session of a dead client.
+  const blocked = Math.max(0, ...clients.map(({ plays }, i) => (plays === undefined ? 0 : expiryLimitOf(scenario, i))));
+  const work = lastDue - calmAt + Math.max(longestScript, blocked + allRounds);
+  return Math.max(DONE_WITHIN, serviceLimitOf(scenario, 0) + work);
+}
+
+export function requestsOf({ steps, plays }: ClientPlan): number {
+  return plays === undefined ? steps.length : plays.times * REQUESTS_PER_ROUND;
+}
+
+/** How long an ensemble must be idle for a session or a role to end that pings should have kept alive. */
+export function idleTimeOf(scenario: Scenario): Millis {
+  const longest = Math.max(0, ...scenario.clients.map((client) => grantedTimeoutOf(scenario, client)));
+  return Math.min(IDLE_MAX, Math.max(longest + 2 * tickOf(scenario.config), silenceLimitOf(scenario)));
 }
 
 /** After this time of silence, a server's peers have given up on it. */
@@ -88,6 +143,11 @@ export function expiryLimitOf(scenario: Scenario, client: number): Millis {
 export function sessionTimeoutsOf({ config }: Pick<Scenario, "config">): readonly [least: Millis, most: Millis] {
   const { minSessionTimeout, maxSessionTimeout } = { ...FAST_ENSEMBLE, ...config };
   return [minSessionTimeout, maxSessionTimeout];
+}
+
+export function grantedTimeoutOf(scenario: Scenario, { sessionTimeout }: ClientPlan): Millis {
+  const [least, most] = sessionTimeoutsOf(scenario);
+  return Math.min(Math.max(sessionTimeout, least), most);
 }
 
 /** The time that a healthy learner needs to report a session touch, in its reply to the next ping. */

@@ -156,7 +156,7 @@ export const FEATURES = [
   "connectionTokens",
 ] as const;
 
-/** The time after `calmAt` within which clients must finish. Recipes may have to wait for each other many times. */
+/** Steps must be due within this time after `calmAt`, and clients get at least as long to finish. */
 export const DONE_WITHIN: Millis = 60_000;
 /** Faults must heal within a day. */
 export const HEAL_TIME_MAX: Millis = 86_400_000;

@@ -1,4 +1,4 @@
-import { allowsProbes, clientsOf, DONE_WITHIN, LIBRARY_OPTIONS, serversOf } from "./scenario.ts";
+import { allowsProbes, clientsOf, DONE_WITHIN, HEAL_TIME_MAX, LIBRARY_OPTIONS, serversOf } from "./scenario.ts";
 import { problemsOfSteps, PROCEDURE_FAULTS } from "./procedure.ts";
 import type { Procedure } from "./procedure.ts";
 import { SERVER_ROLES } from "../faults/roles.ts";
@@ -7,6 +7,7 @@ import { hostsOf } from "../faults/table.ts";
 import { hostsOfWhen } from "../faults/when.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
 import { endsOwnConnection } from "../workload/misbehaviours.ts";
+import { earliestEndOf } from "../workload/recipes.ts";
 import { serverIdMax } from "./server-ids.ts";
 import { spanOf } from "./unroll.ts";
 import type { EventExpectation } from "./expectations.ts";
@@ -70,6 +71,8 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
   for (const [i, client] of clients.entries()) {
     const { steps, plays, library = false, readOnly = false, chroot, retry = false, dialect } = client;
     if (steps.length > 0 && plays !== undefined) yield `clients.${i}: expected either steps or a recipe that it plays`;
+    if (plays !== undefined && earliestEndOf(plays) > calmAt + HEAL_TIME_MAX)
+      yield `clients.${i}.plays: a recipe must end within a day after "calmAt"; lower "from", "times" or "holds"`;
     if (readOnly && chroot !== undefined) yield `clients.${i}: "readOnly" cannot be combined with "chroot"`;
     if (retry && plays !== undefined)
       yield `clients.${i}: "retry" cannot be combined with "plays"; a recipe retries by itself`;

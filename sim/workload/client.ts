@@ -46,7 +46,7 @@ export interface SimClientOptions extends ScenarioClientOptions {
   readonly timeouts?: readonly [least: Millis, most: Millis];
 }
 
-const RECONNECT_DELAY: Millis = 30;
+export const RECONNECT_DELAY: Millis = 30;
 const FRAME_MAX = 4 * 1024 * 1024;
 const NO_PASSWORD = new Uint8Array(16);
 

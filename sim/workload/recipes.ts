@@ -31,6 +31,11 @@ export const recipeSchema: Schema<RecipePlan> = exactly({
   from: instant,
 });
 
+/** When the recipe ends if it waits for no other client. A queue pauses only between its rounds. */
+export function earliestEndOf({ recipe, times, holds, from }: RecipePlan): Millis {
+  return from + holds * (recipe === "queue" ? times - 1 : times);
+}
+
 export function programOf(plan: RecipePlan): Program {
   if (plan.recipe === "queue") return new Queue(plan);
   return plan.recipe === "config" ? new Config(plan) : new Lock(plan);

@@ -12,7 +12,7 @@ import type { Finding, ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import { clientAddressOf } from "../../ensemble/ensemble.ts";
-import { isTooSlowForProbes, slownessOf } from "../../scenario/bounds.ts";
+import { isTooSlowForAftermath, slownessOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 import type { Misbehaviour } from "../../workload/misbehaviours.ts";
@@ -21,6 +21,7 @@ import { Script } from "../../workload/program.ts";
 import type { ScenarioClient } from "../../workload/scenario-client.ts";
 import type { Outcome } from "../../workload/side-connections.ts";
 import type { Crossings } from "../crossings.ts";
+import { SKIPPED } from "./skipped.ts";
 
 /** What the phase needs of a run, of an ensemble or of a standalone server. */
 export interface HealthyRun {
@@ -30,6 +31,7 @@ export interface HealthyRun {
   readonly history: ClientHistory;
   readonly crossings: Crossings;
   readonly report: ReportViolation;
+  readonly unchecked: string[];
   runUntil(within: Millis, condition: () => boolean): unknown;
 }
 
@@ -48,8 +50,9 @@ const SLOW_READER: readonly Threshold[] = ["backlogMaxBytes", "replyQueueMaxByte
 /** `serveAll`: every client writes and reads, and a request without a reply is reported. */
 export function checkAftermath(run: HealthyRun, serveAll: () => void): void {
   const { scenario, clients, ensemble } = run;
+  if (isTooSlowForAftermath(scenario)) return void run.unchecked.push(SKIPPED.tooSlow);
   // An epoch that runs out of zxids ends every connection.
-  if (isTooSlowForProbes(scenario) || scenario.ensemble.initialCounter) return;
+  if (scenario.ensemble.initialCounter) return void run.unchecked.push(SKIPPED.zxidsRunOut);
   for (const [i, { steps }] of scenario.clients.entries()) {
     const repeated = steps.filter((step) => step.op === "misbehave").slice(-REPEATS_PER_CLIENT);
     for (const { how, variant = 0 } of repeated) {
@@ -85,7 +88,7 @@ function visitServer(run: HealthyRun, client: number, server: string): void {
   const settings = { ...DEFAULT_SERVER_CONFIG, ...config };
   // The large requests of a closed connection count towards their limit until they are applied.
   const hasRoom = (): boolean => settings.largeRequestThreshold < 0 || requestsInProcess(run, server) === 0;
-  if (!hasRoom()) run.runUntil(PATIENCE, hasRoom);
+  if (!hasRoom()) run.runUntil(patienceOf(run), hasRoom);
   const { maxClientCnxns, maxCnxns } = settings;
   const accepted = [...network.standing()].filter(({ host, port }) => host.name === server && port === "client");
   // A half-open connection no longer tells whose it is.
@@ -131,19 +134,24 @@ function runBeside(
   const side = clients[client]!.side!;
   const outcomes: Outcome[] = [];
   const excuses = (): string => SLOW_READER.map((name) => crossings.timesOf(name)).join();
-  run.runUntil(PATIENCE, () => clients.every(({ settled }) => settled));
+  run.runUntil(patienceOf(run), () => clients.every(({ settled }) => settled));
   const [connections, excused] = [history.connections.length, excuses()];
   // A server closes a silent session's connection anyway, so a refusal must come before that.
   const isRefusal = rows[0]!.endsWith === "refusal" && slownessOf(run.scenario) === 0;
-  const patience = isRefusal ? Math.min(PATIENCE, clients[client]!.timeout - 1) : PATIENCE;
+  const patience = isRefusal ? Math.min(PATIENCE, clients[client]!.timeout - 1) : patienceOf(run);
   const host = run.ensemble.host(`client${client + 1}`);
   host.run((cx) => rows.forEach((row) => side.open(cx, row, server, variant, patience, (one) => outcomes.push(one))));
-  run.runUntil(2 * PATIENCE, () => outcomes.length > 0 && side.isIdle);
+  run.runUntil(2 * patienceOf(run), () => outcomes.length > 0 && side.isIdle);
   const lost = clients.findIndex(({ settled }) => !settled);
   const victim = history.connections[connections]?.client ?? (lost < 0 ? undefined : `client${lost + 1}`);
   if (victim !== undefined && excuses() === excused)
     run.report("L9", finding`${{ host: victim }} loses its connection while ${mention(client, server, rows[0]!)}`);
   return outcomes;
+}
+
+/** The time for a connection to open a session, make its requests and close the session. */
+function patienceOf({ scenario }: HealthyRun): Millis {
+  return PATIENCE + 10 * slownessOf(scenario);
 }
 
 function mention(client: number, server: string, { does }: Misbehaviour): Finding {

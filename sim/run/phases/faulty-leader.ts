@@ -5,6 +5,7 @@
  */
 import { chooseFaulty, currentTroubleName, faultsOf, TROUBLE_DELAY } from "../../scenario/troubles.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
+import { SKIPPED } from "./skipped.ts";
 import { finding } from "../../base/finding.ts";
 
 export function failLeader(run: EnsembleRun): void {
@@ -18,7 +19,7 @@ export function failLeader(run: EnsembleRun): void {
   const prng = run.ensemble.world.fork("trouble");
   const isPartial = trouble === "partial partition";
   const faulty = chooseFaulty(trouble, names, electorate, leader, prng);
-  if (faulty.length === 0) return;
+  if (faulty.length === 0) return void run.unchecked.push(SKIPPED.noSpareServer);
   run.faulty = faulty;
   const healthy = names.filter((name) => !faulty.includes(name));
   for (const host of faulty) {

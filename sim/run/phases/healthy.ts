@@ -5,7 +5,7 @@
 import type { Millis } from "../../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
 import { joinedOn } from "../../checkers/waivers/wipes.ts";
-import { expiryLimitOf, safeSilenceOf, slownessOf } from "../../scenario/bounds.ts";
+import { expiryLimitOf, idleTimeOf, safeSilenceOf, slownessOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { checkAftermath } from "./aftermath.ts";
@@ -25,8 +25,10 @@ export function stayHealthy(run: EnsembleRun): void {
   const healthySince = run.ensemble.world.now;
   if (!run.isOver && run.has("aftermath")) checkAftermath(run, () => serveAgain(run));
   if (!run.isOver) run.probes.runClients(run.ensemble);
+  const expired = run.clients.map((client) => client.expired);
   if (run.has("expiry")) expireSession(run);
-  else if (run.has("idle")) run.runTo(IDLE_UNTIL);
+  else if (run.has("idle")) stayIdle(run);
+  checkSessionsKept(run, expired);
   run.checkers.files.checkPurged(healthySince + 10 * slowness * MICROS_PER_MILLI);
   // A run without an idle phase may get here during a snapshot.
   run.runUntil(SNAPSHOT_WITHIN + 10 * slowness, () => !run.checkers.snapshots.isOverdue);
@@ -58,7 +60,6 @@ function expireSession(run: EnsembleRun): void {
   const [dying, ...others] = run.clients;
   if (run.isOver || dying === undefined) return;
   const { session } = dying;
-  const expired = run.clients.map((client) => client.expired);
   run.ensemble.crash("client1");
   // A client that resumes may change servers, which ends a local session (limit: local-session).
   const isKept = run.scenario.ensemble.localSessionsEnabled !== true;
@@ -68,10 +69,18 @@ function expireSession(run: EnsembleRun): void {
     run.ensemble.strike({ kind: "pause", host: `client${i + 2}`, lasts });
   });
   expectEnd(run, (one) => one === session, expiryLimitOf(run.scenario, 0));
-  if (run.has("idle")) run.runTo(IDLE_UNTIL);
+  if (run.has("idle")) stayIdle(run);
   // Sessions that clients abandoned earlier expire too.
   const longest = Math.max(...run.clients.map((_, i) => expiryLimitOf(run.scenario, i)));
   expectEnd(run, (one) => others.every((client) => client.session !== one), longest);
+}
+
+function stayIdle(run: EnsembleRun): void {
+  run.runTo(Math.max(IDLE_UNTIL, run.now + idleTimeOf(run.scenario)));
+}
+
+/** `expired`: how many sessions each client had lost before. */
+function checkSessionsKept(run: EnsembleRun, expired: readonly number[]): void {
   run.clients.forEach((client, i) => {
     if (client.expired > expired[i]!)
       run.report("E2", finding`${{ host: `client${i + 1}` }} lost a session that it kept alive`);

@@ -2,9 +2,11 @@
 import type { Millis } from "../../../core/actor.ts";
 import { counterOf } from "../../../core/base/zxid.ts";
 import { mustHold } from "../../checkers/waivers/exceptions.ts";
-import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";
+import { serviceLimitOf, workLimitOf } from "../../scenario/bounds.ts";
+import { clientsOf, serversOf } from "../../scenario/scenario.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { ROLE_CODES } from "../../faults/fact-listener.ts";
+import { SKIPPED } from "./skipped.ts";
 import { finding } from "../../base/finding.ts";
 import { NOTICED_WITHIN } from "../../checkers/removed-files.ts";
 import { afterDelays } from "../shared.ts";
@@ -24,7 +26,7 @@ export function recover(run: EnsembleRun): void {
 /** The time that clients get to finish their steps. */
 export function finishLimitOf(run: EnsembleRun): Millis {
   const longest = Math.max(0, ...run.scenario.clients.map(({ sessionTimeout }) => sessionTimeout));
-  return run.limitAfterDelays + 4 * longest + DONE_WITHIN;
+  return run.limitAfterDelays + 4 * longest + workLimitOf(run.scenario);
 }
 
 /** A removal outlasts the healing, because a member leaves its role only when it notices. */
@@ -41,7 +43,9 @@ function recoverQuorum(run: EnsembleRun): void {
   const absent = down[Math.abs(scenario.seed) % down.length];
   const others = ensemble.names.filter((name) => name !== absent);
   const isQuorum = run.checkers.voters.current.isQuorum(new Set(others));
-  if (absent === undefined || !isQuorum || scenario.config.reconfigEnabled === true || mayAwaitAll(run, others)) return;
+  if (absent === undefined) return void run.unchecked.push(SKIPPED.noVoterDown);
+  if (!isQuorum || scenario.config.reconfigEnabled === true || mayAwaitAll(run, others))
+    return void run.unchecked.push(SKIPPED.voterNeeded);
   ensemble.start(...others, ...clientsOf(scenario));
   run.faulty = [absent];
   run.expect("L3", finding`only ${{ host: absent }} is down, and there is no leader`, run.limitAfterDelays, () =>
@@ -67,7 +71,7 @@ export function converge(run: EnsembleRun): void {
   const observing = findObserving();
   if (observing !== undefined)
     run.report("L1", finding`${{ server: observing }} is a voter of the committed configuration, but only observes`);
-  run.expect("L1", finding`servers do not converge`, run.limitAfterDelays, () => {
+  run.expect("L1", finding`servers do not converge`, serviceLimitOf(run.scenario, run.limitAfterDelays), () => {
     const zxids = run.ensemble.names.map((name) => positionOf(run, name));
     // A learner in the middle of a TRUNC may still show the leader's zxid, with a tree that is not its own.
     return (

@@ -4,15 +4,16 @@
 import type { Millis } from "../../../core/actor.ts";
 import { packZxid, ZXID_COUNTER_MAX } from "../../../core/base/zxid.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { aftereffectsOf, slownessOf } from "../../scenario/bounds.ts";
+import { aftereffectsOf, serviceLimitOf, slownessOf } from "../../scenario/bounds.ts";
 import { livenessSteps } from "../../workload/liveness-steps.ts";
 import { Script } from "../../workload/program.ts";
 import type { Step } from "../../workload/steps.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
+import { SKIPPED } from "./skipped.ts";
 import { finding } from "../../base/finding.ts";
 import { afterDelays } from "../shared.ts";
 
-/** How long other servers may take for a client's requests. A learner is paused for twice as long. */
+/** How long other servers may take for a client's requests. A learner is paused for longer. */
 const REPLY_WITHIN: Millis = 300;
 /** From the reply to a change to its watch event: less than a client waits before it sends a ping. */
 const EVENT_WITHIN: Millis = 100;
@@ -25,16 +26,17 @@ export function serveClients(run: EnsembleRun): void {
     run.ensemble.united(),
   );
   const all = run.clients.map((_, i) => i);
+  const within = serviceLimitOf(run.scenario, recoveryLimit);
   // The first attempt may only find a connection broken, or a session moved by an earlier connect request.
-  const missed = sendRequests(run, all, recoveryLimit) && sendRequests(run, all, recoveryLimit);
-  run.expect("L1", finding`clients are not served`, recoveryLimit, () => run.isServed());
+  const missed = sendRequests(run, all, within) && sendRequests(run, all, within);
+  run.expect("L1", finding`clients are not served`, within, () => run.isServed());
   if (missed !== undefined)
     run.report("L1", finding`a request of ${{ host: missed }} gets no reply after all faults healed`);
 }
 
 /** Every client writes and reads, and is served at its first attempt. */
 export function serveAgain(run: EnsembleRun): void {
-  const missed = sendRequests(run, [...run.clients.keys()], run.recoveryLimit);
+  const missed = sendRequests(run, [...run.clients.keys()], serviceLimitOf(run.scenario, run.recoveryLimit));
   if (missed !== undefined)
     run.report("L9", finding`a request of ${{ host: missed }} gets no reply from a healthy server`);
 }
@@ -48,8 +50,9 @@ export function notifyWatchers(run: EnsembleRun): void {
   const epoch = run.checkers.epochs.newest;
   const before = run.clients.map(({ eventsReceived }) => eventsReceived);
   sendRequests(run, [0], recoveryLimit, [{ at: 0, op: "create", path }]);
+  if (run.isOver) return;
   // An ACL or a quota may have refused it.
-  if (run.history.calls.at(-1)?.err !== Code.OK) return;
+  if (run.history.calls.at(-1)?.err !== Code.OK) return void run.unchecked.push(SKIPPED.watchedNodeRefused);
   const isNotified = (i: number): boolean => run.clients[i]!.eventsReceived > before[i]!;
   const within = EVENT_WITHIN + slownessOf(run.scenario);
   run.runUntil(within, () => all.every(isNotified));
@@ -71,10 +74,13 @@ export function pauseLearner(run: EnsembleRun): void {
   const [late] = names.filter((name) => name !== leader).sort((a, b) => clientsAt(a) - clientsAt(b));
   const electorate = run.checkers.voters.current;
   const others = new Set(electorate.voters.filter((name) => name !== late));
-  if (late === undefined || !electorate.isQuorum(others)) return;
+  if (late === undefined || !electorate.isQuorum(others)) return void run.unchecked.push(SKIPPED.noSpareLearner);
   const asking = run.clients.flatMap((client, i) => (client.server === late ? [] : [i]));
-  const within = REPLY_WITHIN + 3 * slownessOf(run.scenario);
-  world.arm({ when: { says: "NEWLEADER", to: late, nth: 1 }, fault: { kind: "pause", host: late, lasts: 2 * within } });
+  const slowness = slownessOf(run.scenario);
+  // Without pipelining, a write, a sync and a read through a learner cross 14 links.
+  const within = REPLY_WITHIN + 4 * slowness;
+  const lasts = 2 * REPLY_WITHIN + 6 * slowness;
+  world.arm({ when: { says: "NEWLEADER", to: late, nth: 1 }, fault: { kind: "pause", host: late, lasts } });
   run.ensemble.strike({ kind: "cut", from: late, to: leader, how: "reset" });
   run.runUntil(recoveryLimit, () => run.ensemble.host(late).paused);
   const missed = sendRequests(run, asking, within);
@@ -83,7 +89,7 @@ export function pauseLearner(run: EnsembleRun): void {
   run.expect(
     "L1",
     finding`${{ host: late }} does not rejoin`,
-    recoveryLimit,
+    serviceLimitOf(run.scenario, recoveryLimit),
     () => run.ensemble.united() && run.isServed(),
   );
 }

@@ -24,7 +24,6 @@ import { Writers } from "./writers.ts";
 import { observerOf } from "../../faults/fact-listener.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
 import type { ReportViolation } from "../../base/finding.ts";
-import { finding } from "../../base/finding.ts";
 import { afterDelays, diskRecordOf, runUntil } from "../shared.ts";
 import { accountOf } from "../account.ts";
 
@@ -133,8 +132,7 @@ export class ProcedureRun {
   }
 
   runTo(until: Millis, condition: () => boolean = () => false): boolean {
-    const end = runUntil(this.world, this.verdict, until, condition, POLL_MICROS);
-    if (end === "events") this.report("L1", finding`the run exceeds its event limit`);
+    const end = runUntil(this.world, this, until, condition, POLL_MICROS);
     return end === "when" && !this.verdict.isOver;
   }
 

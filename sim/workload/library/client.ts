@@ -39,7 +39,7 @@ export interface LibraryClientOptions extends ScenarioClientOptions {
 
 const REOPEN_DELAY_MAX: Millis = 30;
 /** The library's default suits timeouts of 30 s; those of scenarios are a second or so. */
-const RECONNECT_DELAYS_PER_TIMEOUT = 8;
+export const RECONNECT_DELAYS_PER_TIMEOUT = 8;
 /** These steps wait for a connection. The library queues all others itself. */
 const NEED_CONNECTION: ReadonlySet<string> = new Set<Act["op"]>([
   "reconnect",
