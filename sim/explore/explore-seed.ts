@@ -16,6 +16,7 @@ import { drawConformance } from "./draw-conformance.ts";
 import { drawDeadSession } from "./draw-dead-session.ts";
 import { drawDense, drawStandaloneDense } from "./draw-dense.ts";
 import { drawDeposedLeader } from "./draw-deposed-leader.ts";
+import { drawIncident } from "./draw-incident.ts";
 import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
@@ -70,6 +71,9 @@ const PROFILES_EVERY = 11;
 const BUSY_EVERY = 19;
 /** One seed in this many ends with a run in which a deposed leader has clients. */
 const DEPOSED_ONE_IN = 4;
+/** The seeds with this remainder, modulo a prime, end with an incident of production size. */
+const INCIDENT_AT = 16;
+const INCIDENT_EVERY = 17;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
 /** Where a seed is one run, the probes have the seeds from this one on. */
@@ -140,6 +144,16 @@ function drawDeposed(seed: number, { servers, standalone, planner, ...rest }: Ch
   return drawDeposedLeader(seed, { ...rest, ...drawServers(prng, servers) });
 }
 
+/** Undefined for most seeds, and if the campaign has its own settings, which need not suit a wide-area network. */
+export function incidentOf(seed: number, choices: Choices): Scenario | undefined {
+  const { servers, only, planner, config, ensemble } = choices;
+  if (Math.abs(seed) % INCIDENT_EVERY !== INCIDENT_AT) return undefined;
+  if (planner === false || (config ?? ensemble) !== undefined) return undefined;
+  const prng = new Prng(seed).fork("incident servers");
+  const { standalone = hasDefaults(choices) && prng.chance(1, 10) } = choices;
+  return drawIncident(seed, { ...(only && { only }), ...drawServers(prng, servers) }, standalone);
+}
+
 function hasDefaults({ servers, only, config, ensemble }: Choices): boolean {
   return [servers, only, config, ensemble].every((one) => one === undefined);
 }
@@ -208,6 +222,8 @@ export function exploreSeed(
     if (profiled !== undefined) search.runAlone({ ...profiled, failFast: true });
     const deposed = search.hasFailed ? undefined : drawDeposed(seed, choices);
     if (deposed !== undefined) search.runAlone({ ...deposed, failFast: true });
+    const incident = search.hasFailed ? undefined : incidentOf(seed, choices);
+    if (incident !== undefined) search.runAlone({ ...incident, failFast: true });
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =

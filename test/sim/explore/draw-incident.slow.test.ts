@@ -1,0 +1,30 @@
+import { expect, test } from "vitest";
+import { exploreSeed, incidentOf } from "../../../sim/explore/explore-seed.ts";
+import { readScenario, writeScenario } from "../../../sim/index.ts";
+
+const incidents = (choices) => Array.from({ length: 850 }, (_, seed) => incidentOf(seed, choices) ?? []).flat();
+
+test("one seed in 17 has an incident of production size, which is a valid file", () => {
+  const all = incidents({});
+  expect(all).toHaveLength(50);
+  for (const one of all) {
+    expect(readScenario(writeScenario(one))).toEqual(one);
+    expect(one.config.tickTime).toBeGreaterThanOrEqual(2000);
+    expect(one.calmAt).toBeGreaterThan(60_000);
+  }
+});
+
+test("incidents keep to the campaign's choices", () => {
+  const chosen = incidents({ only: ["pause"], servers: [4, 4] });
+  const drawn = chosen.flatMap(({ voters, faults }) => faults.map(({ fault }) => `${voters} ${fault.kind}`));
+  expect(new Set(drawn)).toEqual(new Set(["4 pause"]));
+  expect(new Set(incidents({ standalone: true }).map(({ standalone }) => standalone))).toEqual(new Set([true]));
+  for (const choices of [{ only: ["rot"] }, { config: { tickTime: 50 } }, { planner: false }])
+    expect(incidents(choices)).toEqual([]);
+});
+
+test("a seed runs its incident last", () => {
+  const { runs, violation } = exploreSeed(16, {});
+  expect(violation).toBeUndefined();
+  expect(runs.at(-1).lasted).toBeGreaterThan(incidentOf(16, {}).calmAt);
+});
