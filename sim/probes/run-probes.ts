@@ -50,11 +50,13 @@ export class Probes implements ProbeRunner {
     this.#report = report;
   }
 
-  runClients({ world, names, roles }: Ensemble): void {
+  runClients(ensemble: Ensemble): void {
+    const { world, roles } = ensemble;
     const scenario = this.#scenario;
     if (scenario.probes === undefined) return;
     const host = (this.#host = new ProbeHost(world));
     const config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...scenario.config };
+    const names = serversForClients(scenario, ensemble);
     for (const [i, name] of scenario.probes.entries()) {
       if (isConformance(name) || isTooSlowForProbes(scenario)) continue;
       const prng = world.fork(`probe ${name}`);
@@ -99,4 +101,13 @@ export class Probes implements ProbeRunner {
       return false;
     }
   }
+}
+
+/** A learner takes the place of a leader that serves no clients, so that a seed's other choices stay the same. */
+function serversForClients(scenario: Scenario, ensemble: Ensemble): readonly string[] {
+  const { names } = ensemble;
+  if (scenario.ensemble.leaderServes !== false) return names;
+  const leader = ensemble.leader();
+  const learner = names.find((name) => name !== leader);
+  return names.map((name) => (name === leader ? (learner ?? name) : name));
 }

@@ -41,6 +41,9 @@ export function programOf(plan: RecipePlan): Program {
   return plan.recipe === "config" ? new Config(plan) : new Lock(plan);
 }
 
+/** A standalone server refuses writes while its disk is full. A recipe then repeats its request at this interval. */
+const REFUSED_RETRY: Millis = 1000;
+
 /** Sends one request at a time, and rereads its state after a lost connection. */
 abstract class Recipe implements Program {
   protected readonly plan: RecipePlan;
@@ -67,6 +70,7 @@ abstract class Recipe implements Program {
   }
   onReply(call: Call, now: Millis): void {
     this.#waits = false;
+    if (call.err === Code.NOTREADONLY) return this.pause(now + REFUSED_RETRY);
     this.#at = now;
     this.answered(call, now);
   }

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { eventLimitOf } from "../../../sim/run/event-limit.ts";
 import { SKIPPED } from "../../../sim/run/phases/skipped.ts";
 import { readScenario, runScenario, timelineOf } from "../../../sim/index.ts";
+import { CLIENT_PROBE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import { fullTest } from "../../support/size.ts";
 
 const CONFIG = { tickTime: 2000, maxSessionTimeout: 40_000 };
@@ -15,6 +16,11 @@ const outage = (down) => ({
   faults: [{ when: { at: 5000 }, fault: { kind: "crash", host: "followers", down } }],
   calmAt: down + 20_000,
 });
+const FULL_DISK = {
+  config: { ...CONFIG, preAllocSize: 0 },
+  faults: [{ when: { at: 1000 }, fault: { kind: "diskFull", host: "server1", room: 0, lasts: 60_000 } }],
+  calmAt: 70_000,
+};
 const WRITES = [{ at: 2000, op: "setData", path: "/", repeat: { times: 250, every: 1 } }];
 
 test.each([
@@ -26,6 +32,11 @@ test.each([
   ["two locks of a minute on a standalone server", { ...playing(2, { recipe: "lock", holds: 60_000 }), ...ALONE }],
   ["a recipe that begins minutes after calmAt", playing(1, { recipe: "queue", holds: 0, from: 400_000 })],
   ["steps that take over a minute", { ...latency(200), ...ALONE, clients: clients(1, { pipeline: 1, steps: WRITES }) }],
+  [
+    "a lock whose release a full disk refuses",
+    { ...playing(2, { recipe: "lock", holds: 5000 }), ...ALONE, ...FULL_DISK },
+  ],
+  ["probes and a leader that serves no clients", { ensemble: { leaderServes: false }, probes: CLIENT_PROBE_NAMES }],
   ["a client that backs off for minutes", { ...outage(300_000), clients: clients(3, { reconnectDelayMax: 600_000 }) }],
 ])("a run passes, and skips no phase, with %s", (_, fields) => {
   const { violation, uncheckedSteps } = runScenario(read(fields));
