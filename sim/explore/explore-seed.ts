@@ -71,9 +71,8 @@ const PROFILES_EVERY = 11;
 const BUSY_EVERY = 19;
 /** One seed in this many ends with a run in which a deposed leader has clients. */
 const DEPOSED_ONE_IN = 4;
-/** The seeds with this remainder, modulo a prime, end with an incident of production size. */
-const INCIDENT_AT = 16;
-const INCIDENT_EVERY = 17;
+/** One seed in this many ends with an incident of production size. They may take a tenth of a campaign's time. */
+const INCIDENT_ONE_IN = 5;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
 /** Where a seed is one run, the probes have the seeds from this one on. */
@@ -147,7 +146,7 @@ function drawDeposed(seed: number, { servers, standalone, planner, ...rest }: Ch
 /** Undefined for most seeds, and if the campaign has its own settings, which need not suit a wide-area network. */
 export function incidentOf(seed: number, choices: Choices): Scenario | undefined {
   const { servers, only, planner, config, ensemble } = choices;
-  if (Math.abs(seed) % INCIDENT_EVERY !== INCIDENT_AT) return undefined;
+  if (!new Prng(seed).fork("has an incident").chance(1, INCIDENT_ONE_IN)) return undefined;
   if (planner === false || (config ?? ensemble) !== undefined) return undefined;
   const prng = new Prng(seed).fork("incident servers");
   const { standalone = hasDefaults(choices) && prng.chance(1, 10) } = choices;

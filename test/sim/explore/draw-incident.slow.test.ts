@@ -2,11 +2,11 @@ import { expect, test } from "vitest";
 import { exploreSeed, incidentOf } from "../../../sim/explore/explore-seed.ts";
 import { readScenario, writeScenario } from "../../../sim/index.ts";
 
-const incidents = (choices) => Array.from({ length: 850 }, (_, seed) => incidentOf(seed, choices) ?? []).flat();
+const incidents = (choices) => Array.from({ length: 250 }, (_, seed) => incidentOf(seed, choices) ?? []).flat();
 
-test("one seed in 17 has an incident of production size, which is a valid file", () => {
+test("about one seed in five has an incident of production size, which is a valid file", () => {
   const all = incidents({});
-  expect(all).toHaveLength(50);
+  expect(all.length / 250).toBeCloseTo(0.2, 1);
   for (const one of all) {
     expect(readScenario(writeScenario(one))).toEqual(one);
     expect(one.config.tickTime).toBeGreaterThanOrEqual(2000);
@@ -24,7 +24,8 @@ test("incidents keep to the campaign's choices", () => {
 });
 
 test("a seed runs its incident last", () => {
-  const { runs, violation } = exploreSeed(16, {});
+  const { seed, calmAt } = incidents({}).at(-1);
+  const { runs, violation } = exploreSeed(seed, {});
   expect(violation).toBeUndefined();
-  expect(runs.at(-1).lasted).toBeGreaterThan(incidentOf(16, {}).calmAt);
+  expect(runs.at(-1).lasted).toBeGreaterThan(calmAt);
 });
