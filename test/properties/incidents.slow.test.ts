@@ -13,6 +13,8 @@ const RUNS = {
 };
 
 test("a hand-written incident with ordinary faults passes all phases", { timeout: 60_000 * RUNS.numRuns }, () => {
-  const passes = (file) => expect(runScenario(readScenario(file)).violation).toBeUndefined();
+  const passes = (file) => {
+    expect(runScenario(readScenario(file)).violation).toBeUndefined();
+  };
   fc.assert(fc.property(incidentFiles, passes), RUNS);
 });
