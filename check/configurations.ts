@@ -123,7 +123,7 @@ export class Configurations {
 }
 
 /** The finalizer of splitmix32. */
-function mix(word: number): number {
+export function mix(word: number): number {
   let z = word | 0;
   z = Math.imul(z ^ (z >>> 16), 0x21f0aaad);
   z = Math.imul(z ^ (z >>> 15), 0x735a2d97);

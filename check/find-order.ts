@@ -28,12 +28,14 @@ export function findOrder<State, Input, Output>(
     { name: "", operations: history.operations },
   ];
   const orders: Operation<Input, Output>[][] = [];
-  let open: PartSearch<State, Input, Output>[] = parts.map((part) => new PartSearch(model, part));
+  let open: readonly (Part<Input, Output> | PartSearch<State, Input, Output>)[] = parts;
   let used = 0;
   for (let stepsPerPart = STEPS_FIRST; open.length > 0; stepsPerPart *= STEPS_GROWTH) {
     const unfinished: PartSearch<State, Input, Output>[] = [];
-    for (const search of open) {
+    for (const part of open) {
       if (used >= steps) return { kind: "undecided", steps: used };
+      // A search takes kilobytes, and most end in their first round, so they are not all created at once.
+      const search = part instanceof PartSearch ? part : new PartSearch(model, part);
       const before = search.steps;
       const found = search.run(Math.min(stepsPerPart, steps - used));
       used += search.steps - before;

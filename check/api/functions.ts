@@ -2,7 +2,9 @@
 import type { SearchLimits } from "../find-order.ts";
 import * as finding from "../find-order.ts";
 import type { History } from "../history.ts";
+import { assertWellFormed } from "../history.ts";
 import type { Model } from "../model.ts";
+import { forLargeStates } from "../models/large-states.ts";
 import { MODELS } from "../models/table.ts";
 import type { Verdict } from "../verdict.ts";
 import * as verifying from "../verify-order.ts";
@@ -49,8 +51,10 @@ function runChecked<State, Input, Output>(
 ): Verdict<Input, Output> {
   validateArguments(history, model, limits);
   const isBuiltIn = Object.values(MODELS).some((known) => known.model === model);
-  const checked = isBuiltIn ? undefined : new CheckedModel(model);
-  const verdict = check(history, checked ?? model, limits);
+  assertWellFormed(history);
+  const equivalent = forLargeStates(model, history.operations) as Model<unknown, Input, Output>;
+  const checked = isBuiltIn ? undefined : new CheckedModel(equivalent);
+  const verdict = check(history, checked ?? equivalent, limits);
   if (verdict.kind === "linearizable") {
     warnOfUnchecked(history, model);
     checked?.warnOfSuspectResults();

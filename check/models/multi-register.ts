@@ -25,15 +25,7 @@ const FORM = 'a list of ["read", register, value] and ["write", register, value]
 /** Knossos's multi-register: transactions that read and write several registers atomically. */
 export const multiRegister: Model<Registers, MultiRegisterInput, readonly RegisterAccess[]> = {
   init: () => new Map(),
-  step(state, input, output) {
-    let next = state;
-    for (const [i, access] of input.value.entries()) {
-      const name = textOf(access[1]);
-      if (isWrite(access)) next = withValue(next, name, access[2] ?? null);
-      else if (output !== undefined && !sameValue(next.get(name) ?? null, output[i]?.[2])) return undefined;
-    }
-    return next;
-  },
+  step: (state, input, output) => runTxn(state, input, output, withValue),
   keyOf: textOf,
   isRead: ({ value }) => !value.some(isWrite),
   partition: partitionByKey,
@@ -58,6 +50,22 @@ export const multiRegister: Model<Registers, MultiRegisterInput, readonly Regist
     return keyComplaint(input);
   },
 };
+
+/** The model's step, for any form of its state. */
+export function runTxn<State extends Pick<Registers, "get">>(
+  state: State,
+  input: MultiRegisterInput,
+  output: readonly RegisterAccess[] | undefined,
+  write: (state: State, name: string, value: Value) => State,
+): State | undefined {
+  let next = state;
+  for (const [i, access] of input.value.entries()) {
+    const name = textOf(access[1]);
+    if (isWrite(access)) next = write(next, name, access[2] ?? null);
+    else if (output !== undefined && !sameValue(next.get(name) ?? null, output[i]?.[2])) return undefined;
+  }
+  return next;
+}
 
 export function isWrite([verb]: RegisterAccess): boolean {
   return verb.startsWith("w") || verb.startsWith(":w");
