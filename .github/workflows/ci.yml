@@ -50,6 +50,34 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ${{ matrix.full && '.ci/full' || '.ci/run' }} ${{ matrix.part }}
 
+  # The job above repeats fixed seeds. This one gives each run of the workflow a million seeds of its own.
+  explore:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run build
+      - name: Explore new seeds
+        # Below the job's limit, so that the failures are uploaded even after a timeout.
+        timeout-minutes: 75
+        run: |
+          first=$((GITHUB_RUN_NUMBER * 1000000))
+          echo "First seed: $first" | tee -a "$GITHUB_STEP_SUMMARY"
+          node dist/cli/main.js explore --from "$first" --minutes 30 --keep-going --verbose --out nightly
+      - uses: actions/upload-artifact@v4
+        if: failure() || cancelled()
+        with:
+          name: failures-${{ github.run_number }}-${{ github.run_attempt }}
+          path: nightly
+
   # Reports a break by a new release of Node or of a test runner, before users meet it.
   newest:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -51,7 +51,7 @@ export class ProgressLine {
   #text(): string {
     const { tally, done, milliseconds } = this.#progress();
     const before = this.#before;
-    const perSecond = (now: number, then: number): string => grouped(((now - then) * 1000) / milliseconds);
+    const perSecond = (now: number, then: number): string => formatRate(((now - then) * 1000) / milliseconds);
     const left = ((milliseconds / 1000) * (1 - done)) / (done - before.done);
     // What matters most comes first: a narrow terminal shows the beginning.
     return [
@@ -64,6 +64,11 @@ export class ProgressLine {
       `${perSecond(tally.events, before.events)} events/s`,
     ].join(" · ");
   }
+}
+
+/** "0.042", "2.5", "1,200". */
+export function formatRate(rate: number): string {
+  return rate < 10 ? String(Number(rate.toPrecision(2))) : grouped(rate);
 }
 
 /** "45 s", "12 min 5 s", "7 h 11 min". */
