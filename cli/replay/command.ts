@@ -13,7 +13,7 @@ import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import type { TranscriptSource } from "../../sim/timeline/transcript.ts";
 import { Transcript } from "../../sim/timeline/transcript.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
-import { formatCauses, formatLine, formatTimeline } from "../../sim/timeline/timeline.ts";
+import { formatCauses, formatImpactBlock, formatLine, formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
 import { StartError } from "../../net/start-error.ts";
@@ -172,7 +172,7 @@ async function simulate(
   if (options.save !== undefined)
     save(options.save, scenario, writeFailure(scenario, mutants, timeline.report, VERSION), print);
   await writePage(options, () => recordScenario(scenario, mutants), print);
-  return result;
+  return { ...result, impact: timeline.measured };
 }
 
 async function replayOnRealServers(
@@ -213,7 +213,7 @@ async function printRun(
   const timeline = escapeTimeline({ ...fullTimeline, lines });
   const stops =
     transcriptLines?.map(escapeText) ?? timeline.lines.map((line) => ({ at: line.at, text: formatLine(line) }));
-  const ending = [...formatCauses(timeline.causes), ...timeline.verdict];
+  const ending = [...formatImpactBlock(timeline.impact), ...formatCauses(timeline.causes), ...timeline.verdict];
   if (options.step === true) {
     print(timeline.opening.join("\n"));
     await walk(stops, (at) => timeline.standingsAt(at).lines(), process.stdin, process.stdout);

@@ -8,6 +8,7 @@ import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { EXPECTED_RESULT } from "../../sim/workload/expect.ts";
 import { formatFault } from "../../sim/faults/table.ts";
 import type { departuresOf } from "../../sim/run/account-notes.ts";
+import type { Impact } from "../../sim/timeline/impact/impact.ts";
 import type { ReplayOptions } from "./options.ts";
 
 export const EXIT_CODES = { passed: 0, skipped: 0, failed: 1, error: 2, interrupted: 130 } as const;
@@ -28,6 +29,7 @@ export interface Result {
   readonly waivers?: Waivers["givesUp"];
   readonly unmetFaults?: readonly { readonly index: number; readonly outcome: string; readonly fault: string }[];
   readonly leftOut?: readonly string[];
+  readonly impact?: Impact | undefined;
 }
 
 export interface FinishedRun {

@@ -8,17 +8,24 @@ import { seconds } from "../base/text.ts";
 import { formatIneffective } from "../timeline/ineffective.ts";
 import { departuresOf, formatDepartures, formatLateSteps } from "../run/account-notes.ts";
 import { EXPECTED_RESULT } from "../workload/expect.ts";
+import type { Impact, Records } from "../timeline/impact/impact.ts";
+import { impactOf } from "../timeline/impact/impact.ts";
+import { formatImpact } from "../timeline/impact/format.ts";
+
+const NO_IMPACT = "There was no outage, further election, expired session or failed request.";
 
 /** api/functions.ts describes it. */
 export function timelineOf(
   scenario: Scenario,
   options: TimelineOptions = {},
-): Timeline & Required<Pick<Ending, "missed">> {
+): Timeline & Required<Pick<Ending, "missed">> & { readonly measured: Impact | undefined } {
   const log = new EventLog();
+  let records: Records | undefined;
   const report = runScenario(scenario, {
     ...options,
     attach(world, history, disks) {
       log.attach(world, history, disks);
+      records = { log, history, strikes: world.faultLog.strikes };
       options.attach?.(world, history, disks);
     },
     listeners: [...(options.listeners ?? []), log],
@@ -32,16 +39,22 @@ export function timelineOf(
   const hasNotes = violation === undefined || violation.invariant === EXPECTED_RESULT;
   const notes = hasNotes ? [...formatDepartures(scenario, noted), ...formatLateSteps(scenario, report.account)] : [];
   const stalled = report.marks.has("too many damaged to repair");
+  // A procedure may run several ensembles, and has none of the scenario's clients.
+  const { impact, unanswered = [] } = scenario.procedure === undefined ? impactOf(scenario, records!, report) : {};
+  const sentences = impact && formatImpact(impact);
+  if (sentences?.length === 0 && violation === undefined) sentences.push(NO_IMPACT);
   const timeline = buildTimeline(
     scenario,
     log,
-    { violation, wrongStep: report.wrongStep, end, conformance, stalled, uncheckedSteps },
+    { violation, wrongStep: report.wrongStep, end, conformance, stalled, uncheckedSteps, unanswered },
     { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
   );
   return {
     report,
     missed,
+    measured: impact,
     ...timeline,
+    ...(sentences && { impact: sentences }),
     verdict: [...timeline.verdict, ...notes],
     opening: [...timeline.opening, ...formatIneffective(scenario)],
   };

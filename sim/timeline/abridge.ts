@@ -1,12 +1,12 @@
 /**
  * Shortens a run's timeline: collapses repetitions, and keeps the end and the weightiest lines. `key` lines always
- * stay, then faults, then `turn` lines (milestones such as new leaders), then `minor` ones.
+ * stay, then faults, then what clients suffered, then `turn` lines (milestones such as restarts), then `minor` ones.
  *
  * In any timeline, a line whose events span more than 50 ms ends with `until`. Where a run makes many requests, they
  * are counted instead of listed. The requests that the violation names are always listed.
  */
 import type { Micros } from "../base/time.ts";
-import type { Line } from "./interval.ts";
+import type { Topic, TopicLine as Line } from "./interval.ts";
 import type { ServerStates } from "./server-states.ts";
 import { plural } from "../base/text.ts";
 
@@ -16,6 +16,8 @@ const FAULTS_MAX = LINES_MAX - LAST_LINES;
 /** The longest sequence of lines whose repetition is collapsed. */
 const PERIOD_MAX = 3;
 const TIMES_MIN = 3;
+/** In order of importance. */
+const SUFFERED: readonly Topic[] = ["expiry", "leader", "unanswered", "timeout"];
 
 /** `faults`: the lines of injected faults, each with its kind. */
 export function abridge(
@@ -83,6 +85,12 @@ function linesToKeep(
   // Requests get no line as long as a fault has none.
   const eligible = kept.size === struck.length ? newestFirst : newestFirst.filter(({ weight }) => weight !== "minor");
   for (const [i, line] of eligible.entries()) if (line.weight === "key" || i < LAST_LINES) kept.add(line);
+  const suffered = SUFFERED.map((topic) => all.filter((line) => line.topic === topic));
+  // The topics take turns, so that a frequent one does not hide another. The first expiry always stays.
+  for (const line of suffered[0]!.slice(0, 1)) kept.add(line);
+  for (let i = 0; i < LINES_MAX; i++) {
+    for (const line of suffered.flatMap((lines) => lines[i] ?? [])) if (kept.size < LINES_MAX) kept.add(line);
+  }
   for (const weight of ["turn", "minor"] as const) {
     for (const line of eligible)
       if (line.weight === weight && !recurrences.has(line) && kept.size < LINES_MAX) kept.add(line);

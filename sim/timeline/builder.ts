@@ -8,7 +8,7 @@ import type { Exit } from "../world/host/types.ts";
 import type { FaultEvent, RunEvent, TxnStep } from "./event-log.ts";
 import { ERROR_EXITS, formatFaultEvent } from "./event-log.ts";
 import type { Operations } from "./operations.ts";
-import type { Line, Listing, Weight } from "./interval.ts";
+import type { About, Line, Listing, TopicLine, Weight } from "./interval.ts";
 import { Interval, TOGETHER } from "./interval.ts";
 import { byName, list, plural } from "../base/text.ts";
 import type { RoleName, SyncMode } from "../../core/actor.ts";
@@ -48,6 +48,7 @@ interface NewEpoch {
   readonly more: string[];
 }
 
+const LEADER: About = { topic: "leader" };
 const VERBS: Partial<Record<RoleName, string>> = { following: "follow", observing: "observe" };
 
 export class TimelineBuilder {
@@ -58,16 +59,18 @@ export class TimelineBuilder {
   readonly #healAt: Micros;
   readonly #servers = new DefaultMap<string, Server>(newServer);
   readonly #sessions: Set<bigint> = new Set();
-  readonly #lines: Line[] = [];
+  readonly #lines: TopicLine[] = [];
   /** Hosts whose exit was already printed as a fault. */
   readonly #killed: Set<string> = new Set();
   readonly #configurations: Set<number> = new Set();
   readonly #listedMax: number;
+  readonly #isStandalone: boolean;
   #interval: Interval;
   #newEpoch: NewEpoch | undefined;
 
   /** An interval with more than `listedMax` requests only counts them. */
-  constructor(operations: Operations, listing: Listing, calmAt: Micros, listedMax: number) {
+  constructor(operations: Operations, listing: Listing, calmAt: Micros, listedMax: number, isStandalone: boolean) {
+    this.#isStandalone = isStandalone;
     this.#listedMax = listedMax;
     this.#interval = new Interval(listedMax);
     this.#operations = operations;
@@ -75,7 +78,7 @@ export class TimelineBuilder {
     this.#healAt = calmAt;
   }
 
-  format(events: readonly RunEvent[]): Line[] {
+  format(events: readonly RunEvent[]): TopicLine[] {
     for (const event of events) this.#on(event);
     this.#addUnfinished();
     this.#close();
@@ -95,7 +98,7 @@ export class TimelineBuilder {
       case "closed":
         // A learner that has exited or elected another leader has its own line.
         if (event.learner !== undefined && this.#servers.of(event.learner).chosen !== event.host) return;
-        return interval.add(at, `${event.host} ${event.text}`);
+        return interval.add(at, `${event.host} ${event.text}`, "turn", aboutClosed(event.host, event.client));
       case "visited":
         return interval.add(at, `${event.host} ${event.text}`, this.#listing.weightOf(event));
       case "unsent":
@@ -151,7 +154,7 @@ export class TimelineBuilder {
     const server = this.#servers.of(host);
     const { leader } = server;
     server.leader = "";
-    if (leader === host) return this.#milestone(at, `${host} stops leading: ${reason}`);
+    if (leader === host) return this.#milestone(at, `${host} stops leading: ${reason}`, "turn", LEADER);
     if (leader === "") return this.#onFailedAttempt(at, host, role, reason);
     if (this.#servers.of(leader).leader !== leader) return;
     this.#interval.add(at, `${host} stops following ${leader}: ${reason}`);
@@ -194,7 +197,9 @@ export class TimelineBuilder {
     const operation = this.#operations.ofZxid(zxid, { host, at });
     if (operation === undefined) return;
     const part = this.#interval.part(at, operation);
-    if (name === "proposed") part.proposedBy = host;
+    // A standalone server reports neither proposals nor commits, and an expiry has no request that would show it.
+    if (this.#isStandalone && operation.ends !== "") part.proposedBy = part.committedBy = host;
+    else if (name === "proposed") part.proposedBy = host;
     else if (name === "durable") part.durable.push(host);
     else if (name === "acknowledged") part.acknowledged.push(host);
     // Followers only repeat the leader's commit.
@@ -234,10 +239,10 @@ export class TimelineBuilder {
     else this.#newEpoch.more.push(`${host} ${verb}${first}`);
   }
 
-  #milestone(at: Micros, text: string, weight: Weight = "turn"): void {
+  #milestone(at: Micros, text: string, weight: Weight = "turn", about: About = {}): void {
     this.#addUnfinished();
     this.#close();
-    this.#lines.push({ at, text, weight });
+    this.#lines.push({ at, text, weight, ...about });
   }
   #close(): void {
     this.#addNewEpoch();
@@ -252,7 +257,7 @@ export class TimelineBuilder {
     const clauses = [`${leader} leads epoch ${epoch}${having}`];
     if (followers.length > 0)
       clauses.push(`${list(followers.toSorted(byName))} follow${followers.length === 1 ? "s" : ""}`);
-    this.#interval.add(at, [...clauses, ...more].join("; "));
+    this.#interval.add(at, [...clauses, ...more].join("; "), "turn", LEADER);
     this.#newEpoch = undefined;
   }
 
@@ -274,6 +279,10 @@ export class TimelineBuilder {
       this.#interval.add(when, `${list(hosts.toSorted(byName))} elect${hosts.length === 1 ? "s" : ""} ${leader}`);
     }
   }
+}
+
+function aboutClosed(host: string, client: string | undefined): About {
+  return client === undefined ? {} : { topic: host === client ? "timeout" : "dropped", clients: [client] };
 }
 
 function newServer(): Server {

@@ -10,7 +10,7 @@ import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Simulator } from "../faults/simulator.ts";
 import type { Fault } from "../faults/table.ts";
-import { kindOf } from "../faults/table.ts";
+import { formatBriefly } from "./brief-fault.ts";
 import type { Exit } from "../world/host/types.ts";
 import type { Call, ClientHistory, Connection, ReceivedEvent } from "../workload/history.ts";
 import { listenForReportedZxids } from "./reported-zxids.ts";
@@ -36,8 +36,8 @@ type ServerEvent =
   | { readonly kind: "ended"; readonly exit: Exit }
   | { readonly kind: "left"; readonly role: RoleName; readonly reason: string }
   | { readonly kind: "said"; readonly text: string; readonly source?: LineSource | undefined }
-  /** The host closes a connection: that of `learner`, or else one between a client and a server. */
-  | { readonly kind: "closed"; readonly text: string; readonly learner?: string }
+  /** The host closes a connection: that of `learner`, or else one between `client` and a server. */
+  | { readonly kind: "closed"; readonly text: string; readonly learner?: string; readonly client?: string }
   | { readonly kind: "repair"; readonly text: string; readonly mark: ServerMark }
   | { readonly kind: "visited" | "unsent"; readonly text: string };
 
@@ -57,7 +57,7 @@ export type FaultEvent = RunEvent & { readonly kind: "fault" };
 export const ERROR_EXITS: WeakSet<Fault> = new WeakSet();
 
 export function formatFaultEvent({ fault, scheduled }: FaultEvent): string {
-  if (fault.kind !== "crash" || !ERROR_EXITS.has(scheduled)) return kindOf(fault).format(fault);
+  if (fault.kind !== "crash" || !ERROR_EXITS.has(scheduled)) return formatBriefly(fault);
   return `${fault.host} exits with that error${fault.down === Infinity ? "" : ` and restarts after ${fault.down} ms`}`;
 }
 
@@ -75,6 +75,10 @@ export interface ReusedZxid {
 }
 
 export class EventLog implements Observer {
+  /** When each expiry took effect, by the unsigned id of the session. */
+  readonly expiredAt: Map<bigint, Micros> = new Map();
+  /** The sessions that a leader has found expired. It may fail to commit that. */
+  readonly #expiring = new Set<bigint>();
   readonly #servers: RunEvent[] = [];
   readonly #reported = new Map<string, string>();
   #world: Pick<Simulator, "now"> | undefined;
@@ -100,6 +104,11 @@ export class EventLog implements Observer {
     return this.#disks!;
   }
 
+  /** The events of servers and faults, in order of time. */
+  get serverEvents(): readonly RunEvent[] {
+    return this.#servers;
+  }
+
   /** The events of servers, faults and clients, in order of time. */
   events(): RunEvent[] {
     const { calls, connections, visits, unsent = [], misbehaviours = [], timeouts = [] } = this.history;
@@ -116,7 +125,7 @@ export class EventLog implements Observer {
     }
     for (const { client, server, from, to } of timeouts) {
       const text = `closes its connection to ${server}: no reply for ${Math.round((to - from) / MICROS_PER_MILLI)} ms`;
-      all.push({ at: to, kind: "closed", host: client, text });
+      all.push({ at: to, kind: "closed", host: client, client, text });
     }
     for (const connection of connections) {
       all.push({ at: connection.began, kind: "connected", connection });
@@ -191,7 +200,8 @@ export class EventLog implements Observer {
     const id = BigInt(session);
     const client = this.history.connections.findLast((one) => BigInt.asUintN(64, one.session) === id)?.client;
     // The sessions of probes and of misbehaviours are not in the history.
-    if (client !== undefined) this.#add(host, { kind: "closed", text: `closes ${client}'s connection: ${reason}` });
+    if (client !== undefined)
+      this.#add(host, { kind: "closed", client, text: `closes ${client}'s connection: ${reason}` });
   }
   onDroppedLearner(host: string, id: number, reason: string): void {
     const learner = nameOf(id);
@@ -203,10 +213,16 @@ export class EventLog implements Observer {
   onFault(fault: Fault, scheduled: Fault): void {
     this.#servers.push({ at: this.#world!.now, kind: "fault", fault, scheduled });
   }
-  onMark(host: string, mark: ServerMark, damage?: string): void {
+  onSessionClosed(_host: string, session: bigint): void {
+    const id = BigInt.asUintN(64, session);
+    if (this.#expiring.delete(id) && !this.expiredAt.has(id)) this.expiredAt.set(id, this.#world!.now);
+  }
+  onMark(host: string, mark: ServerMark, detail?: string): void {
+    if (mark === "sessionExpired" && detail !== undefined) this.#expiring.add(BigInt(detail));
+    if (mark === "localSessionExpired" && detail !== undefined) this.expiredAt.set(BigInt(detail), this.#world!.now);
     if (mark === "historySetAside") this.#add(host, { kind: "repair", mark, text: "sets its history aside" });
     if (mark === "repairStarted")
-      this.#add(host, { kind: "repair", mark, text: `is damaged and needs repair: ${damage}` });
+      this.#add(host, { kind: "repair", mark, text: `is damaged and needs repair: ${detail}` });
     if (mark === "filesLost") this.#add(host, { kind: "repair", mark, text: "notices that files are gone" });
     if (mark === "filesRewritten") this.#add(host, { kind: "repair", mark, text: "has written its files again" });
     if (mark === "repairFinished") this.#add(host, { kind: "repair", mark, text: "is repaired" });

@@ -25,9 +25,17 @@ export interface Line {
   readonly until?: Micros;
 }
 
+/** The kinds of event that a shortened timeline folds, or keeps first. */
+export type Topic = "leader" | "expiry" | "unanswered" | "timeout" | "dropped" | "connect" | "reconnect";
+export interface About {
+  readonly topic?: Topic;
+  readonly clients?: readonly string[];
+}
+export type TopicLine = Line & About;
+
 /** The order of lines at one instant: what a client receives causes what it then logs and sends. */
 const RANK = { received: 0, other: 1, sent: 2 } as const;
-interface RankedLine extends Line {
+interface RankedLine extends TopicLine {
   readonly rank: number;
 }
 
@@ -40,6 +48,8 @@ export interface Listing {
   readonly isKey: (operation: Operation) => boolean;
   /** A step of the scenario, not a request of the final checks or of a recipe. Listed if there are few. */
   readonly isStep: (operation: Operation) => boolean;
+  /** A request that has failed without a reply. */
+  readonly isUnanswered: (operation: Operation) => boolean;
   /** The weight of the line for a fault or a logged text. */
   readonly weightOf: (event: RunEvent) => Weight;
 }
@@ -69,8 +79,8 @@ export class Interval {
     this.#listedMax = listedMax;
   }
 
-  add(at: Micros, text: string, weight: Weight = "turn"): void {
-    this.#lines.push({ at, text, weight, rank: RANK.other });
+  add(at: Micros, text: string, weight: Weight = "turn", about: About = {}): void {
+    this.#lines.push({ at, text, weight, rank: RANK.other, ...about });
   }
 
   /** The operation's part in this interval, created on first use. */
@@ -94,7 +104,7 @@ export class Interval {
     this.#events.push({ at, text, weight: "minor", rank: RANK.received });
   }
 
-  lines({ isKey, isStep }: Listing): Line[] {
+  lines({ isKey, isStep, isUnanswered }: Listing): TopicLine[] {
     const parts = [...this.#parts.values()].filter((part) => isKey(part.operation) || !isRoutine(part));
     const keys = parts.filter(({ operation }) => isKey(operation));
     const others = parts.filter(({ operation }) => !isKey(operation));
@@ -103,16 +113,19 @@ export class Interval {
     const steps = others.filter(({ operation }) => isStep(operation));
     const listed = steps.length <= this.#listedMax && steps.length < others.length ? steps : [];
     const counted = others.filter((part) => !listed.includes(part));
+    const suffered = [
+      ...counted.filter(isExpiry).map((part) => lineOf(part)),
+      ...lineOfUnanswered(counted.filter(({ asked, operation }) => asked && isUnanswered(operation))),
+    ];
     const lines = [
       ...this.#lines,
       ...this.#arrivals.map(lineOfArrivals),
       ...keys.map((part) => lineOf(part, "key")),
-      ...(isShort ? [...shown, ...this.#events] : [...collapsedLines(listed), ...count(counted, this.#events)]),
+      ...(isShort
+        ? [...shown, ...this.#events]
+        : [...collapsedLines(listed), ...count(counted, this.#events), ...suffered]),
     ];
-    return lines
-      .filter(({ text }) => text !== "")
-      .sort((one, other) => one.at - other.at || one.rank - other.rank)
-      .map(({ at, text, weight, until }) => ({ at, text, weight, ...(until !== undefined && { until }) }));
+    return lines.filter(({ text }) => text !== "").sort((one, other) => one.at - other.at || one.rank - other.rank);
   }
 }
 
@@ -123,7 +136,19 @@ interface Arrivals extends Record<"began" | "resumed", DefaultMap<string, Set<st
 
 function lineOfArrivals({ at, began, resumed }: Arrivals): RankedLine {
   const text = [formatArrivals(began, CONNECT), formatArrivals(resumed, RECONNECT)].filter(Boolean).join("; ");
-  return { at, text, weight: "minor", rank: RANK.received };
+  const line = { at, text, weight: "minor", rank: RANK.received } as const;
+  const clients = [...began.values(), ...resumed.values()].flatMap((names) => [...names]);
+  return { ...line, clients, topic: began.size > 0 ? "connect" : "reconnect" };
+}
+
+function lineOfUnanswered(parts: readonly Part[]): RankedLine[] {
+  if (parts.length === 0) return [];
+  const text = `${plural(parts.length, "request")} ${parts.length === 1 ? "gets" : "get"} no reply`;
+  return [{ ...spanning(parts[0]!.at, parts.at(-1)!.at, text, "minor", RANK.sent), topic: "unanswered" }];
+}
+
+function isExpiry({ operation, committedBy }: Part): boolean {
+  return operation.ends !== "" && committedBy !== "";
 }
 
 type Verb = readonly [one: string, more: string];
@@ -210,7 +235,8 @@ function failureOf({ operation: { call, what }, asked, answered }: Part): string
 function lineOf(part: Part, weight: Weight = "minor"): RankedLine {
   const until = part.answered ? part.operation.call!.answered : part.at;
   const isReply = part.answered && !part.asked && until === part.at;
-  return spanning(part.at, until, format(part), weight, isReply ? RANK.received : RANK.sent);
+  const line = spanning(part.at, until, format(part), weight, isReply ? RANK.received : RANK.sent);
+  return isExpiry(part) ? { ...line, topic: "expiry", clients: [part.operation.ends] } : line;
 }
 
 function format(part: Part): string {

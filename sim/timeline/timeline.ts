@@ -9,6 +9,7 @@ import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { invariantOf, labelOf } from "../base/invariants.ts";
 import { whyIdle } from "./ineffective.ts";
 import { expectedCallsToList } from "./expected-calls.ts";
+import { fold } from "./fold.ts";
 import { abridge } from "./abridge.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
@@ -50,6 +51,8 @@ export interface Timeline {
   readonly lines: readonly Line[];
   /** The events that led to the violation, in the order in which the run page numbers them. */
   readonly causes?: readonly Pick<Line, "at" | "text">[];
+  /** What the clients suffered, in sentences. Absent for real servers and for an operator's procedure. */
+  readonly impact?: readonly string[];
   /** The violation and the history of its txns, or what was checked. */
   readonly verdict: readonly string[];
   /** Names that keep their letter case at the start of a line. */
@@ -83,6 +86,8 @@ export interface Ending {
   readonly keyTxns?: (txns: readonly Operation[]) => readonly Operation[];
   /** Requests that are always listed. */
   readonly keyCalls?: readonly Call[];
+  /** The requests that have failed without a reply. */
+  readonly unanswered?: readonly Call[];
   /** Events that get no line. */
   readonly omitted?: ReadonlySet<RunEvent>;
 }
@@ -107,21 +112,25 @@ export function buildTimeline(
   const steps: ReadonlySet<Act> = new Set(scenario.clients.flatMap((client) => client.steps));
   const skipped = ending.skippedExpectation;
   const expected = expectedCallsToList(log.history.calls, scenario.faults.length, violation ?? skipped);
+  const unanswered = new Set<Call | undefined>(ending.unanswered);
   const builder = new TimelineBuilder(
     operations,
     {
       isKey: (operation) => keys.has(operation) || subjects?.isKey(operation) === true || expected.has(operation.call),
       isStep: ({ call }) => call !== undefined && steps.has(call.request),
+      isUnanswered: ({ call }) => unanswered.has(call),
       weightOf: (event) => options.weightOf?.(event) ?? "turn",
     },
     scenario.calmAt * MICROS_PER_MILLI,
     toldMax,
+    scenario.standalone === true,
   );
   const all = builder.format(violation === undefined ? events : untilViolatingReply(events, violation));
   const standingsAt = (at: number): ServerStates => statesOf(scenario, events, at);
+  const shown = full ? all : abridge(fold(all, builder.faultLines), builder.faultLines, standingsAt);
   return {
     opening: formatOpening(scenario, struck, mutants),
-    lines: withViolation(full ? all : abridge(all, builder.faultLines, standingsAt), violation),
+    lines: withViolation(shown.map(publicFieldsOf), violation),
     verdict:
       subjects === undefined
         ? [
@@ -139,6 +148,10 @@ export function buildTimeline(
   };
 }
 
+function publicFieldsOf({ at, text, weight, until }: Line): Line {
+  return { at, text, weight, ...(until !== undefined && { until }) };
+}
+
 /** Adds a line for a violated invariant, after the others of its millisecond. A user's own property gets none. */
 function withViolation(lines: readonly Line[], violation: Violation | undefined): readonly Line[] {
   if (violation === undefined || invariantOf(violation.invariant) === undefined) return lines;
@@ -154,13 +167,22 @@ function formatWrongStep(step: Violation | undefined): string[] {
 
 /** Formats a timeline as text, wrapped at `width` columns (default 110). */
 export function formatTimeline(
-  { opening, lines, causes, verdict, names }: Omit<Timeline, "report">,
+  { opening, lines, impact, causes, verdict, names }: Omit<Timeline, "report">,
   width: number = WIDTH,
 ): string {
   const shown = lines.map((line) => formatLine(line, width, names));
   const plain = (text: string): string[] => wrap(text, width);
-  const ending = [...formatCauses(causes, width, names), ...verdict.flatMap(plain)];
+  const ending = [
+    ...formatImpactBlock(impact, width),
+    ...formatCauses(causes, width, names),
+    ...verdict.flatMap(plain),
+  ];
   return [...opening.flatMap(plain), "", ...shown, "", ...ending].join("\n");
+}
+
+/** A heading, the sentences and an empty line; nothing without sentences. */
+export function formatImpactBlock(impact: Timeline["impact"] = [], width: number = WIDTH): string[] {
+  return impact.length === 0 ? [] : ["Impact:", ...impact.map((text) => hanging("  ", text, width)), ""];
 }
 
 /** A numbered list and an empty line; nothing without causes. */

@@ -9,3 +9,9 @@ test("a long loop without a short period does not displace its beginning", () =>
   expect(short[6].text).toContain("183 events omitted");
   expect(short.slice(7)).toEqual(lines.slice(-12));
 });
+
+test("what clients suffered stays before later milestones", () => {
+  const suffered = ["leader", "unanswered", "expiry"].map((topic) => ({ at: 0, text: topic, weight: "minor", topic }));
+  const later = Array.from({ length: 100 }, (_, at) => ({ at, text: `event ${at}`, weight: "turn" }));
+  expect(abridge([...suffered, ...later], new Map(), () => ({ format: () => "" })).slice(0, 3)).toEqual(suffered);
+});

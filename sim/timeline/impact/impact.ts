@@ -1,0 +1,85 @@
+/** Computes, after a simulated run and from its records, what the scenario's clients suffered. */
+import type { Millis } from "../../../core/actor.ts";
+import type { Micros } from "../../base/time.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
+import type { Strike } from "../../faults/fault-log.ts";
+import type { Report } from "../../run/report.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
+import type { Call, ClientHistory } from "../../workload/history.ts";
+import type { EventLog } from "../event-log.ts";
+import { closingChecksAt } from "./closing-checks.ts";
+import { outagesOf } from "./outages.ts";
+import { outcomesOf } from "./requests.ts";
+
+/** The field `impact` of `replay --json`. docs/reference/formats.md describes it. */
+export interface Impact {
+  readonly until: Millis;
+  readonly outages: readonly { readonly at: Millis; readonly lasted: Millis; readonly ended: boolean }[];
+  readonly elections: readonly { readonly at: Millis; readonly leader: string; readonly epoch: number }[];
+  readonly expiredSessions: readonly { readonly at: Millis; readonly client: string }[];
+  readonly requests: {
+    readonly total: number;
+    readonly unanswered: number;
+    readonly unsent: number;
+    readonly errors: Readonly<Record<string, number>>;
+  };
+}
+
+export interface Records {
+  readonly log: EventLog;
+  readonly history: ClientHistory;
+  readonly strikes: readonly Strike[];
+}
+
+export function impactOf(
+  scenario: Scenario,
+  { log, history, strikes }: Records,
+  report: Report,
+): { readonly impact: Impact; readonly unanswered: readonly Call[] } {
+  const checksAt = closingChecksAt(scenario, history.calls, strikes, report);
+  const end = Math.min(checksAt, history.now);
+  const events = log.serverEvents.filter(({ at }) => at < checksAt);
+  const { total, unanswered, unsent, errors } = outcomesOf(scenario, history, checksAt, report.violation !== undefined);
+  const impact: Impact = {
+    until: toMillis(end),
+    outages: outagesOf(scenario, events, strikes, log.truth, end)
+      .filter(({ from }) => from < end)
+      .map(({ from, until }) => ({
+        at: toMillis(from),
+        lasted: toMillis(Math.min(until, end) - from),
+        ended: until <= end,
+      })),
+    elections: events
+      .flatMap((one) =>
+        one.kind === "established" ? { at: toMillis(one.at), leader: one.host, epoch: one.epoch } : [],
+      )
+      .slice(1),
+    expiredSessions: expiriesOf(log, end),
+    requests: { total, unanswered: unanswered.length, unsent, errors },
+  };
+  return { impact, unanswered };
+}
+
+/** A session that its client has had to replace is lost, even if the servers expire it only after `end`. */
+function expiriesOf({ history, expiredAt }: EventLog, end: Micros): Impact["expiredSessions"] {
+  const closed = new Set(
+    history.calls.flatMap(({ request, session }) => (request.op === "closeSession" ? session : [])),
+  );
+  const expiries = new Map<bigint, Impact["expiredSessions"][number]>();
+  const sessions = new Map<string, bigint>();
+  const expiryOf = (session: bigint): Micros | undefined => expiredAt.get(BigInt.asUintN(64, session));
+  for (const { client, session, began } of history.connections) {
+    if (began > end) break;
+    const previous = sessions.get(client) ?? session;
+    sessions.set(client, session);
+    if (previous !== session && !closed.has(previous))
+      expiries.set(previous, { at: toMillis(expiryOf(previous) ?? began), client });
+    const at = expiryOf(session) ?? Infinity;
+    if (at <= end) expiries.set(session, { at: toMillis(at), client });
+  }
+  return [...expiries.values()].sort((a, b) => a.at - b.at);
+}
+
+function toMillis(time: Micros): Millis {
+  return time / MICROS_PER_MILLI;
+}
