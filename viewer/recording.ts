@@ -25,6 +25,10 @@ export interface Recording {
   readonly violation?: RecordedViolation | undefined;
   /** Paragraphs. Without a violation, the first is the page's headline. */
   readonly verdict?: readonly string[];
+  /** What the clients suffered, in sentences. */
+  readonly impact?: readonly string[] | undefined;
+  /** Without a violation, the page opens on the run up to `until`, with the instant `at` selected. */
+  readonly opening?: { readonly until: number; readonly at: number } | undefined;
   readonly timeline?: readonly { readonly at: number; readonly text: string }[];
   /** In order of time. */
   readonly states?: readonly StateChange[];
@@ -94,11 +98,20 @@ export interface PageData {
 
 export const ITEMS_MAX = 200_000;
 
-/** Sorts the items, and cuts a run with more than `limit` to a window around the violation, or to its end. */
+/**
+ * Sorts the items. A passing run with more than `limit` loses messages, if that is enough. Any other is cut to a window
+ * around the violation, or to its end.
+ */
 export function windowed(recording: Recording, limit: number = ITEMS_MAX): Recording {
   const all = recording.items.toSorted((a, b) => a.at - b.at);
   if (all.length <= limit) return { ...recording, items: all };
   const { violation, states = [], timeline = [], notes = [] } = recording;
+  const messages = all.filter(({ to }) => to !== undefined);
+  const room = limit - (all.length - messages.length);
+  if (violation === undefined && room >= 0) {
+    const omitted = messages.slice(Math.floor(room / 2), messages.length - Math.ceil(room / 2));
+    return withoutMessages({ ...recording, items: all }, omitted);
+  }
   const center = firstIndex(all, ({ at }) => at > (violation?.at ?? Infinity));
   // Most of the window lies before the violation, where its causes are.
   const first = Math.max(0, Math.min(all.length - limit, center - Math.floor(limit * 0.9)));
@@ -119,8 +132,18 @@ export function windowed(recording: Recording, limit: number = ITEMS_MAX): Recor
   };
 }
 
-export function formatTime(at: number, { unitless }: Pick<Recording, "unitless">, digits = 6): string {
-  return unitless === true ? String(Number(at.toFixed(3))) : `${(at / 1e6).toFixed(digits)} s`;
+function withoutMessages(recording: Recording, messages: readonly Item[]): Recording {
+  const { items, notes = [] } = recording;
+  const omitted = new Set(messages);
+  const range = `${formatTime(messages[0]!.at, recording)} to ${formatTime(messages.at(-1)!.at, recording)}`;
+  const note = `This run has ${items.length} events, too many for a page. The messages from ${range} are left out.`;
+  return { ...recording, items: items.filter((item) => !omitted.has(item)), notes: [...notes, note] };
+}
+
+/** Rounds down, as a timeline does. */
+export function formatTime(at: number, { unitless }: Pick<Recording, "unitless">, digits = 3): string {
+  if (unitless === true) return String(Number(at.toFixed(3)));
+  return `${(Math.floor(at / 10 ** (6 - digits)) / 10 ** digits).toFixed(digits)} s`;
 }
 
 /** Binary search: the first index from which `holds` is true, or the length. */

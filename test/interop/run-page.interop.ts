@@ -216,7 +216,7 @@ fullTest("the page of a run beyond the size limit says which part it shows", asy
     renderPage({ recording: { title: "", lanes: ["a"], items, violation: { at: 190_000, title: "", what: "" } } }),
   );
   await open("large.html");
-  await text("[role=note]").toMatch(/250000 events.*0\.010001 s to 0\.210000 s, around the violation/);
+  await text("[role=note]").toMatch(/250000 events.*0\.010 s to 0\.210 s, around the violation/);
 });
 
 test("run viewer: HTML in names, data, logs and the URL is shown as text, not interpreted", async () => {
@@ -304,4 +304,12 @@ test("run page: the labels of the time axis differ from each other", async () =>
     .filter((text) => /^[\d.]+ s$/.test(text));
   expect(labels.length).toBeGreaterThan(4);
   expect(new Set(labels).size).toBe(labels.length);
+});
+
+fullTest("run page: an incident opens with its impact and round ticks, before the closing checks", async () => {
+  vivarium("replay data-center-outage --html incident.html");
+  const labels = (await paintedTexts("incident.html", 1366)).map(({ text }) => text);
+  expect(labels.filter((label) => /^\d+ s$/.test(label)).length).toBeGreaterThan(4);
+  await text("header").toMatch(/No write could commit for 2 min.*20 sessions/);
+  await text("tbody").not.toMatch(/not durable|calm/);
 });

@@ -57,3 +57,11 @@ test("a standalone server's run can be recorded for the viewer too", () => {
   const { states } = recordScenario(scenarioOf(1, { standalone: true }), new Set()).recording;
   expect(new Set(states!.map((change) => change[2]))).toEqual(new Set(["status", "tree", "log", "sessions"]));
 });
+
+test("a passing run beyond the limit loses messages before it loses a fault", () => {
+  const fault = { kind: "fault", lane: "a", at: 0, label: "" };
+  const messages = [1, 2, 3, 4, 5].map((at) => ({ kind: "message", lane: "a", to: "b", at: at * 1e6, label: "" }));
+  const { items, notes } = windowed({ title: "", lanes: ["a", "b"], items: [fault, ...messages] }, 3);
+  expect(items).toEqual([fault, messages[0], messages[4]]);
+  expect(notes[0]).toContain("from 2.000 s to 4.000 s");
+});

@@ -107,8 +107,8 @@ export function Diagram(props: Props): VNode {
         >
           {describe(hover.item)}
           <time>
-            {formatTime(hover.item.at, recording)}
-            {hover.item.end !== undefined && ` to ${formatTime(hover.item.end, recording)}`}
+            {formatTime(hover.item.at, recording, 6)}
+            {hover.item.end !== undefined && ` to ${formatTime(hover.item.end, recording, 6)}`}
           </time>
         </div>
       )}

@@ -6,6 +6,8 @@ import { formatTime } from "../recording.ts";
 
 const TABLES: readonly Table[] = ["status", "tree", "log", "sessions"];
 const ROWS_MAX = 200;
+/** With more servers, cells wrap so that all columns fit. */
+const ROOMY_SERVERS = 3;
 
 interface Row {
   readonly table: Table;
@@ -47,7 +49,7 @@ export function Inspector({ recording, cursor }: { readonly recording: Recording
         />
       </nav>
       <div class="body">
-        <table>
+        <table class={servers.length > ROOMY_SERVERS ? "crowded" : ""}>
           <thead>
             <tr>
               <th>State at {formatTime(cursor, recording)}</th>

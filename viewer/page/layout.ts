@@ -86,9 +86,11 @@ export function layOut(recording: Recording, hidden: readonly string[], linear: 
   );
   const { violation } = recording;
   const first = steps.find(({ at }) => at < (violation?.at ?? 0));
+  const ownEnd = axis.position(recording.opening?.until ?? -Infinity);
+  const ownPart = ownEnd > start ? padded(start, ownEnd, 0.002) : whole;
   const opening = violation
     ? padded(first ? axis.position(first.at) : start, axis.position(violation.at), 0.26)
-    : whole;
+    : ownPart;
   return { axis, lanes, shapes, whole, opening };
 }
 

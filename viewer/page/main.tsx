@@ -41,7 +41,7 @@ function App(): VNode {
     address.theme === undefined ? matchMedia("(prefers-color-scheme: dark)").matches : address.theme === "dark";
   // Set before the canvas reads its colors.
   document.documentElement.classList.toggle("dark", dark);
-  const { title, violation, verdict = [], notes = [], hash } = recording;
+  const { title, violation, verdict = [], impact = [], notes = [], hash } = recording;
   useEffect(() => void (document.title = `${title} Vivarium`), [title]);
   return (
     <>
@@ -61,6 +61,11 @@ function App(): VNode {
           )}
         </h1>
         {!violation && <small>{verdict.slice(1).join(" ")}</small>}
+        {impact.length > 0 && (
+          <p class="impact">
+            <b>Impact:</b> {impact.join(" ")}
+          </p>
+        )}
       </header>
       {notes.map((note) => (
         <div role="note">{note}</div>

@@ -6,6 +6,7 @@
 import type { Item, Kind, Recording } from "../recording.ts";
 import { formatTime } from "../recording.ts";
 import type { Layout, Shape, Span } from "./layout.ts";
+import { roundestBetween } from "./ticks.ts";
 
 export const GUTTER = 92;
 const RULER = 26;
@@ -14,6 +15,14 @@ const ROW = 16;
 const HEAD = 42;
 /** With more shapes on screen, they are drawn as a density plot without labels. */
 const DETAILED_MAX = 900;
+/** Up to this many arrows on screen have their full strength. */
+const ARROWS_CLEAR = 200;
+/** The width of a column of the density plot, and the opacity of its messages, however many they are. */
+const COLUMN = 4;
+const DENSE_ALPHA = 0.13;
+/** A tick stands in each stretch of this width, at the roundest time in the stretch's first part. */
+const TICK_SPACING = 130;
+const TICK_LEEWAY = 65;
 const FONT = "system-ui, sans-serif";
 const COLORS: Readonly<Record<Kind, string>> = {
   role: "idle",
@@ -56,6 +65,7 @@ export class Frame {
   /** Where each message label was last drawn: a broadcast is labelled once. */
   readonly #labelled = new Map<string, number>();
   #drawn: Shape[] = [];
+  #arrowStrength = 1;
 
   constructor(g: CanvasRenderingContext2D, scene: Scene, width: number, height: number) {
     [this.#g, this.#scene, this.#width, this.#height] = [g, scene, width, height];
@@ -77,7 +87,10 @@ export class Frame {
     const shapes = (this.#drawn = visible.length > DETAILED_MAX ? this.#density(visible) : visible);
     const layer = (shape: Shape): number =>
       shape.item.kind === "fault" ? 0 : shape.item.kind === "role" ? 1 : this.#isHighlighted(shape) ? 3 : 2;
-    shapes.sort((a, b) => layer(a) - layer(b));
+    this.#arrowStrength = Math.min(1, ARROWS_CLEAR / shapes.filter(({ item }) => item.to !== undefined).length);
+    // Ordinary arrows pass behind the bars of the roles.
+    const depth = (shape: Shape): number => (layer(shape) === 2 && shape.item.to !== undefined ? 0.5 : layer(shape));
+    shapes.sort((a, b) => depth(a) - depth(b));
     for (const shape of shapes) this.#shape(shape);
     const marks: [number, string, string][] = [[cursor, "follower", ""]];
     if (recording.violation) marks.push([recording.violation.at, "bad", "violation "]);
@@ -142,14 +155,22 @@ export class Frame {
     const full: Shape[] = [];
     const lanes = this.#scene.layout.lanes.length;
     const reached = new Float64Array(lanes * (lanes + 16) * 2);
+    const columns = new Map<number, readonly [top: number, bottom: number]>();
     for (const shape of shapes) {
       const { item, lane, target, row } = shape;
       const x = Math.max(GUTTER, this.#x(shape.from));
       const isMessage = lane !== target;
       const highlighted = this.#isHighlighted(shape);
       const matters = highlighted || (!isMessage && (row < 0 || this.#x(shape.until) - x > 40));
-      if (shape.step > 0 || (matters && full.length < DETAILED_MAX / 3)) {
+      const isWideBar = !isMessage && row < 0 && this.#x(shape.until) - x > COLUMN;
+      if (shape.step > 0 || isWideBar || (matters && full.length < DETAILED_MAX / 3)) {
         full.push(shape);
+        continue;
+      }
+      if (isMessage && !highlighted) {
+        const column = x - (x % COLUMN);
+        const [top, bottom] = columns.get(column) ?? [lane, lane];
+        columns.set(column, [Math.min(top, lane, target), Math.max(bottom, lane, target)]);
         continue;
       }
       const slot =
@@ -159,17 +180,19 @@ export class Frame {
             : lane * (lanes + 16) + lanes + row + 1) +
         Number(highlighted);
       if (x < reached[slot]!) continue;
-      reached[slot] = x + 4;
+      reached[slot] = x + COLUMN;
       const [, y1, x2, y2] = this.#box(shape);
       this.#rect(
         colorOf(item),
-        highlighted ? 1 : isMessage ? 0.2 : 0.5,
+        highlighted ? 1 : 0.5,
         Math.round(x),
         Math.round(y1),
         isMessage ? 1 : Math.round(x2 - x),
         Math.round(y2 - y1),
       );
     }
+    for (const [x, [top, bottom]] of columns)
+      this.#rect(COLORS.message, DENSE_ALPHA, x, this.#y(top, -1), 1, this.#y(bottom, -1) - this.#y(top, -1));
     return full;
   }
 
@@ -185,7 +208,7 @@ export class Frame {
     if (item.to !== undefined) {
       this.#pen(
         item.end === undefined ? "bad" : highlighted ? "text" : color,
-        highlighted ? 0.8 : (dim ? 0.22 : 0.55) * (this.#drawn.length > 300 ? 0.6 : 1),
+        highlighted ? 0.8 : (dim ? 0.22 : 0.55) * this.#arrowStrength,
       );
       const angle = Math.atan2(y2 - y1, x2 - x1);
       g.moveTo(x1, y1);
@@ -308,18 +331,17 @@ export class Frame {
       this.#rect(color, 1, x, top + 4, width, RULER - 4);
       this.#text(text, x + 6, top + 15, "back");
     }
-    const ticks: [x: number, time: number][] = [];
-    for (let x = GUTTER; x < this.#width - 70; x += 120) {
-      const time = axis.time(from + ((x - GUTTER) / (this.#width - GUTTER)) * (until - from));
-      if (time >= 0 && this.#reserve([x, 0, x + 70, 1])) ticks.push([x, time]);
-    }
-    // The axis is not linear, so neighbours may be microseconds apart although the span has seconds.
-    const labelsWith = (digits: number): string[] => ticks.map(([, time]) => formatTime(time, recording, digits));
-    const labels = labelsWith([3, 4, 5].find((digits) => new Set(labelsWith(digits)).size === ticks.length) ?? 6);
-    for (const [i, [x]] of ticks.entries()) {
-      if (labels[i] === labels[i - 1]) continue;
-      this.#rect("idle", 1, x, top + 10, 1, RULER - 10);
-      this.#text(labels[i]!, x + 4, top + 15, "muted");
+    const timeAt = (x: number): number => axis.time(from + ((x - GUTTER) / (this.#width - GUTTER)) * (until - from));
+    let previous = "";
+    for (let left = GUTTER; left < this.#width; left += TICK_SPACING) {
+      const time = roundestBetween(timeAt(left), timeAt(left + TICK_LEEWAY));
+      const label = formatTime(time, recording, 6).replace(/\.?0+ s$/, " s");
+      const x = this.#x(axis.position(time));
+      const right = x + this.#g.measureText(label).width + 6;
+      if (time < 0 || label === previous || right > this.#width || !this.#reserve([x, 0, right, 1])) continue;
+      previous = label;
+      this.#rect("idle", 1, Math.round(x), top + 10, 1, RULER - 10);
+      this.#text(label, x + 4, top + 15, "muted");
     }
   }
 

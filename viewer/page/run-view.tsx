@@ -51,7 +51,7 @@ export function RunView({ recording, address, update, toggleTheme, whatIf }: Pro
   const { axis } = layout;
   const cursor = Number.isFinite(Number(address.at))
     ? Number(address.at)
-    : (violation?.at ?? timeline.at(-1)?.at ?? items.at(-1)?.at ?? 0);
+    : (violation?.at ?? recording.opening?.at ?? timeline.at(-1)?.at ?? items.at(-1)?.at ?? 0);
   const [from = NaN, until = NaN] = address.view?.split("_").map((time) => axis.position(Number(time))) ?? [];
   const span: Span = from < until && Number.isFinite(until - from) ? [from, until] : layout.opening;
   const setSpan = (next: Span): void => update({ view: next.map(axis.time).join("_") });

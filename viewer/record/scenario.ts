@@ -7,6 +7,7 @@ import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { writeScenario } from "../../sim/scenario/file.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { causesOf } from "./causes.ts";
+import { openingOf } from "./opening.ts";
 import { recordRun } from "./run.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 
@@ -39,8 +40,10 @@ export function recordScenario(scenario: Scenario, mutants: Mutants): Required<P
     clients: clientsOf(scenario),
     standalone: scenario.standalone === true,
   };
+  const recording = recordRun({ ...hosts, log, timeline, violation, probe });
+  const opening = timeline.measured && openingOf(recording.items, timeline.measured);
   return {
-    recording: { ...recordRun({ ...hosts, log, timeline, violation, probe }), hash: hash.toString(16) },
+    recording: { ...recording, impact: timeline.impact, opening, hash: hash.toString(16) },
     experiment: { scenario: writeScenario(scenario), mutants: [...mutants] },
   };
 }
