@@ -29,6 +29,7 @@ export class SimStorage implements EffectSink {
 
   constructor(files: Files, seed = 1) {
     const user = {
+      name: "server",
       paused: false,
       defer(): void {},
       diskDid: (): void => void this.operations++,
