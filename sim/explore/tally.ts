@@ -2,7 +2,6 @@
  * Accumulates the outcomes of a campaign's seeds. It keeps only sums, so it stays small and shards can be merged. The
  * hash is a sum too, over each seed and the hashes of its runs.
  */
-import { isSkippedPhase } from "../run/phases/skipped.ts";
 import { addCoverage } from "../search/coverage.ts";
 import type { Outcome } from "./explore-seed.ts";
 import type { CampaignReport, Failure, SearchSums } from "./report.ts";
@@ -62,7 +61,7 @@ export class Tally {
   }
 
   #addRun(seed: number, run: Outcome["runs"][number]): void {
-    const { hash, events, lasted, premises, marks, crossed = [], waived, uncheckedSteps = [] } = run;
+    const { hash, events, lasted, premises, marks, crossed = [], waived, uncheckedSteps } = run;
     const once = (names: readonly string[]): [string, number][] => [...new Set(names)].map((name) => [name, 1]);
     this.#hash = addHash(this.#hash, digestOf(seed, hash));
     this.events += events;
@@ -70,8 +69,7 @@ export class Tally {
     addCounts(this.#counts.premises, premises);
     addCounts(this.#counts.marks, marks);
     for (const name of crossed) addCounts((this.#search.crossed ??= {}), [[name, 1]]);
-    // Generators choose phases without knowing whether they will apply.
-    if (!uncheckedSteps.every(isSkippedPhase)) this.#search.partlyChecked = (this.#search.partlyChecked ?? 0) + 1;
+    if (uncheckedSteps !== undefined) this.#search.partlyChecked = (this.#search.partlyChecked ?? 0) + 1;
     const givesUp = waived?.givesUp ?? [];
     addCounts(this.#counts.waivers, once(givesUp.map(({ what }) => what)));
     addCounts(this.#search.excused, once(givesUp.flatMap(({ excused = [] }) => excused.map((one) => one.invariant))));

@@ -30,7 +30,7 @@ export function timelineOf(
     },
     listeners: [...(options.listeners ?? []), log],
   });
-  const { violation, events, lasted, conformance = [], uncheckedSteps = [] } = report;
+  const { violation, events, lasted, conformance = [], uncheckedSteps = [], skippedPhases = [] } = report;
   const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
   const departures = departuresOf(scenario, report.account);
   const missed = departures.map(({ entry }) => entry);
@@ -46,7 +46,7 @@ export function timelineOf(
   const timeline = buildTimeline(
     scenario,
     log,
-    { violation, wrongStep: report.wrongStep, end, conformance, stalled, uncheckedSteps, unanswered },
+    { violation, wrongStep: report.wrongStep, end, conformance, stalled, uncheckedSteps, skippedPhases, unanswered },
     { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
   );
   return {

@@ -58,6 +58,7 @@ export class EnsembleRun {
   readonly premises: Map<string, number> = new Map();
   /** What the phases could not check. */
   readonly unchecked: string[] = [];
+  readonly skippedPhases: string[] = [];
   /** The invariants that are suspended, because a fault such as a lost disk is beyond Zab's fault model. */
   readonly waivers: WaiverTracker;
   /** Scripted clients and peers. They may break some invariants on purpose. */
@@ -181,6 +182,7 @@ export class EnsembleRun {
       crossed: this.crossings.list(this.history),
       waived: this.verdict.withExcused(this.waivers),
       ...(uncheckedSteps.length > 0 && { uncheckedSteps }),
+      ...(this.skippedPhases.length > 0 && { skippedPhases: this.skippedPhases }),
       conformance: this.probes.conformance,
     };
   }

@@ -66,6 +66,8 @@ export interface Report {
   readonly waived?: Waivers;
   /** The parts of the run that were not checked against the specification. Absent if there are none. */
   readonly uncheckedSteps?: readonly string[];
+  /** The phases that could check nothing, each with the reason. Absent if there are none. */
+  readonly skippedPhases?: readonly string[];
   /** The scripted protocol tests that ran. */
   readonly conformance?: readonly ProbeStart[];
 }

@@ -177,10 +177,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const refusedSince = (time: number): boolean =>
     history.calls.some(({ asked, err }) => asked >= time && err === Code.NOTREADONLY);
   const hasAftermath = scenario.phases?.includes("aftermath") === true;
-  const unchecked: string[] = [];
+  const skippedPhases: string[] = [];
   const stayHealthy = (): void => {
     run(afterDelays(world, aftereffectsOf(scenario)), () => false);
-    checkAftermath({ scenario, ensemble, clients, history, crossings, report, unchecked, runUntil: run }, () => {
+    checkAftermath({ scenario, ensemble, clients, history, crossings, report, skippedPhases, runUntil: run }, () => {
       if (!serveAll()) report("L9", finding`a request gets no reply from a healthy server`);
     });
     clients[0]!.setProgram(new Script([{ at: 0, op: "abandon" }]));
@@ -261,7 +261,6 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   timing.addPremises(premises);
   const uncheckedSteps = [
     handshakes.unchecked,
-    ...unchecked,
     log.restored.size > 0 && history.callers.length > 0 && "the library's listeners in a run with a restore",
     probes.conformance.length > 0 && "the steps during conformance probes",
   ].filter((part) => typeof part === "string");
@@ -276,6 +275,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     crossed: crossings.list(history),
     waived: verdict.withExcused(waivers),
     ...(uncheckedSteps.length > 0 && { uncheckedSteps }),
+    ...(skippedPhases.length > 0 && { skippedPhases }),
     conformance: probes.conformance,
   };
 }

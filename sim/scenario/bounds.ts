@@ -1,5 +1,6 @@
 /** The time limits of the checkers, and the waivers, that follow from a scenario's settings and faults. */
 import type { Millis } from "../../core/actor.ts";
+import { utf8Length } from "../../core/jute/utf8.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import { isHierarchical } from "../ensemble/electorate.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
@@ -7,6 +8,7 @@ import type { Waivers } from "../faults/waivers.ts";
 import { waiversOf } from "../faults/waivers.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { targetsOf, traitsOf } from "../faults/table.ts";
+import type { MultiStep, Step } from "../workload/steps.ts";
 import type { ClientPlan, Scenario } from "./scenario.ts";
 import { DONE_WITHIN, serversOf } from "./scenario.ts";
 import { LOSS_DELAY_MAX } from "../world/network/impairments.ts";
@@ -14,6 +16,7 @@ import { LOSS_DELAY_MAX } from "../world/network/impairments.ts";
 /** A margin for the slowest disks and networks that are generated, on which a write takes up to `USUAL_WRITE`. */
 const MARGIN: Millis = 400;
 const USUAL_WRITE: Millis = 50;
+const USUAL_TRANSFER: Millis = 3000;
 /** The most requests in one round of a recipe, apart from those that another client's round causes. */
 const REQUESTS_PER_ROUND = 8;
 /** A client picks servers at random, and a healthy one may refuse it. */
@@ -45,7 +48,28 @@ export function isTooSlowForAftermath(scenario: Scenario): boolean {
 
 /** The time limit for electing a leader and synchronizing all servers. */
 export function recoveryLimitOf(scenario: Scenario): Millis {
-  return 6000 + 4 * timeoutsOf(scenario) + 20 * slownessOf(scenario);
+  return 6000 + 4 * timeoutsOf(scenario) + 20 * slownessOf(scenario) + transferTimeOf(scenario);
+}
+
+/** By how much longer than usual the values of all steps take over one connection, at one window for each round trip. */
+function transferTimeOf({ clients, network }: Scenario): Millis {
+  const bytes = clients.flatMap(({ steps }) => steps).reduce((sum, step) => sum + valueBytesOf(step), 0);
+  const roundTrip = (2 * network.latency[1]) / MICROS_PER_MILLI;
+  return Math.max(0, Math.ceil((bytes / network.window) * roundTrip) - USUAL_TRANSFER);
+}
+
+/** By how much longer a commit may take. A proposal needs a round trip for each window that it fills. */
+export function commitDelayOf(scenario: Scenario): Millis {
+  const { clients, network } = scenario;
+  const largest = clients.flatMap(({ steps }) => steps).reduce((most, step) => Math.max(most, valueBytesOf(step)), 0);
+  const transfer = Math.floor(largest / network.window) * 2 * network.latency[1];
+  return 4 * slownessOf(scenario) + Math.floor(transfer / MICROS_PER_MILLI);
+}
+
+function valueBytesOf(step: Step | MultiStep): number {
+  if (step.op === "multi") return step.ops.reduce((sum, one) => sum + valueBytesOf(one), 0);
+  if (step.op !== "create" && step.op !== "setData") return 0;
+  return typeof step.data === "string" ? utf8Length(step.data) : (step.data ?? 0);
 }
 
 /** The time limit, of at least `least`, for clients to notice a half-open connection, reconnect and be served. */
@@ -73,7 +97,8 @@ export function workLimitOf(scenario: Scenario): Millis {
   }
   // A lock may still belong to the session of a dead client.
   const blocked = Math.max(0, ...clients.map(({ plays }, i) => (plays === undefined ? 0 : expiryLimitOf(scenario, i))));
-  const work = lastDue - calmAt + Math.max(longestScript, blocked + allRounds);
+  // A value goes to a server, on to the leader, and back in a proposal.
+  const work = lastDue - calmAt + 3 * transferTimeOf(scenario) + Math.max(longestScript, blocked + allRounds);
   return Math.max(DONE_WITHIN, serviceLimitOf(scenario, 0) + work);
 }
 

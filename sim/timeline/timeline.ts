@@ -80,6 +80,8 @@ export interface Ending {
   readonly isClientsView?: boolean;
   /** See {@link Report.uncheckedSteps}. */
   readonly uncheckedSteps?: readonly string[];
+  /** See {@link Report.skippedPhases}. */
+  readonly skippedPhases?: readonly string[];
   /** The number of faults for the heading. Default: those of the scenario. */
   readonly struck?: number;
   /** Picks, from all txns, more that are always listed. */
@@ -138,6 +140,7 @@ export function buildTimeline(
               ? formatClientsView(budget, skipped === undefined)
               : formatPassed(end, budget, stalled, options.verbose)),
             ...(ending.uncheckedSteps ?? []).map((part) => `Not checked against the specification: ${part}.`),
+            ...(ending.skippedPhases ?? []).map((phase) => `Skipped: ${phase}.`),
             ...(skipped === undefined ? [] : [`Not met, in a run that left a fault out: ${skipped.what}.`]),
             ...formatProbes(scenario, conformance),
             ...formatMissed(missed),

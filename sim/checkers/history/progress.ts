@@ -21,10 +21,10 @@ export function checkProgress(
   { leaders, proposed, committed }: Terms,
   health: Health,
   electorates: readonly Electorate[],
-  slowness: Millis,
+  delay: Millis,
   report: ReportViolation,
 ): number {
-  const within = COMMITS_WITHIN + 4 * slowness;
+  const within = COMMITS_WITHIN + delay;
   const servers = [...new Set(electorates.flatMap(({ voters }) => voters))];
   for (const [zxid, proposedAt] of proposed) {
     const from = Math.max(proposedAt, proposed.has(zxid - 1) ? (committed.get(zxid - 1) ?? Infinity) : 0);

@@ -31,7 +31,7 @@ export interface HealthyRun {
   readonly history: ClientHistory;
   readonly crossings: Crossings;
   readonly report: ReportViolation;
-  readonly unchecked: string[];
+  readonly skippedPhases: string[];
   runUntil(within: Millis, condition: () => boolean): unknown;
 }
 
@@ -50,9 +50,9 @@ const SLOW_READER: readonly Threshold[] = ["backlogMaxBytes", "replyQueueMaxByte
 /** `serveAll`: every client writes and reads, and a request without a reply is reported. */
 export function checkAftermath(run: HealthyRun, serveAll: () => void): void {
   const { scenario, clients, ensemble } = run;
-  if (isTooSlowForAftermath(scenario)) return void run.unchecked.push(SKIPPED.tooSlow);
+  if (isTooSlowForAftermath(scenario)) return void run.skippedPhases.push(SKIPPED.tooSlow);
   // An epoch that runs out of zxids ends every connection.
-  if (scenario.ensemble.initialCounter) return void run.unchecked.push(SKIPPED.zxidsRunOut);
+  if (scenario.ensemble.initialCounter) return void run.skippedPhases.push(SKIPPED.zxidsRunOut);
   for (const [i, { steps }] of scenario.clients.entries()) {
     const repeated = steps.filter((step) => step.op === "misbehave").slice(-REPEATS_PER_CLIENT);
     for (const { how, variant = 0 } of repeated) {

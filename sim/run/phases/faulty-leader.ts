@@ -19,7 +19,7 @@ export function failLeader(run: EnsembleRun): void {
   const prng = run.ensemble.world.fork("trouble");
   const isPartial = trouble === "partial partition";
   const faulty = chooseFaulty(trouble, names, electorate, leader, prng);
-  if (faulty.length === 0) return void run.unchecked.push(SKIPPED.noSpareServer);
+  if (faulty.length === 0) return void run.skippedPhases.push(SKIPPED.noSpareServer);
   run.faulty = faulty;
   const healthy = names.filter((name) => !faulty.includes(name));
   for (const host of faulty) {

@@ -12,7 +12,7 @@ import { checkRestores } from "../../checkers/history/restores.ts";
 import { allowedStaleness, checkTimeliness } from "../../checkers/history/timeliness.ts";
 import { checkListeners } from "../../checkers/library/listeners.ts";
 import { votersIn } from "../../checkers/voters.ts";
-import { slownessOf, staleReadLimitsOf } from "../../scenario/bounds.ts";
+import { commitDelayOf, slownessOf, staleReadLimitsOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import { finding } from "../../base/finding.ts";
@@ -69,7 +69,7 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const slowness = slownessOf(run.scenario);
   const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
   const electorates = [majorityOf(run.ensemble.voters, run.scenario), ...configs];
-  run.premises.set("L7", checkProgress(terms, health, electorates, slowness, report));
+  run.premises.set("L7", checkProgress(terms, health, electorates, commitDelayOf(run.scenario), report));
   const [fastest, slowest] = run.ensemble.world.network.profile.latency;
   if (run.has("answers")) checkAnswers(run.history, txns, terms, health, run.ensemble.names, slowest - fastest, report);
   if (!compare) return;

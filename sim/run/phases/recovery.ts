@@ -43,9 +43,9 @@ function recoverQuorum(run: EnsembleRun): void {
   const absent = down[Math.abs(scenario.seed) % down.length];
   const others = ensemble.names.filter((name) => name !== absent);
   const isQuorum = run.checkers.voters.current.isQuorum(new Set(others));
-  if (absent === undefined) return void run.unchecked.push(SKIPPED.noVoterDown);
+  if (absent === undefined) return void run.skippedPhases.push(SKIPPED.noVoterDown);
   if (!isQuorum || scenario.config.reconfigEnabled === true || mayAwaitAll(run, others))
-    return void run.unchecked.push(SKIPPED.voterNeeded);
+    return void run.skippedPhases.push(SKIPPED.voterNeeded);
   ensemble.start(...others, ...clientsOf(scenario));
   run.faulty = [absent];
   run.expect("L3", finding`only ${{ host: absent }} is down, and there is no leader`, run.limitAfterDelays, () =>

@@ -52,7 +52,7 @@ export function notifyWatchers(run: EnsembleRun): void {
   sendRequests(run, [0], recoveryLimit, [{ at: 0, op: "create", path }]);
   if (run.isOver) return;
   // An ACL or a quota may have refused it.
-  if (run.history.calls.at(-1)?.err !== Code.OK) return void run.unchecked.push(SKIPPED.watchedNodeRefused);
+  if (run.history.calls.at(-1)?.err !== Code.OK) return void run.skippedPhases.push(SKIPPED.watchedNodeRefused);
   const isNotified = (i: number): boolean => run.clients[i]!.eventsReceived > before[i]!;
   const within = EVENT_WITHIN + slownessOf(run.scenario);
   run.runUntil(within, () => all.every(isNotified));
@@ -74,7 +74,7 @@ export function pauseLearner(run: EnsembleRun): void {
   const [late] = names.filter((name) => name !== leader).sort((a, b) => clientsAt(a) - clientsAt(b));
   const electorate = run.checkers.voters.current;
   const others = new Set(electorate.voters.filter((name) => name !== late));
-  if (late === undefined || !electorate.isQuorum(others)) return void run.unchecked.push(SKIPPED.noSpareLearner);
+  if (late === undefined || !electorate.isQuorum(others)) return void run.skippedPhases.push(SKIPPED.noSpareLearner);
   const asking = run.clients.flatMap((client, i) => (client.server === late ? [] : [i]));
   const slowness = slownessOf(run.scenario);
   // Without pipelining, a write, a sync and a read through a learner cross 14 links.

@@ -1,4 +1,4 @@
-/** What a report's `uncheckedSteps` says of a phase that could check nothing. */
+/** What a report's `skippedPhases` says of a phase that could check nothing. */
 export const SKIPPED = {
   noVoterDown: 'the phase "quorum", because no voter is down when the faults heal',
   voterNeeded: 'the phase "quorum", because the other voters may need the one that is down',
@@ -8,9 +8,3 @@ export const SKIPPED = {
   zxidsRunOut: 'the phase "aftermath", because an epoch may run out of zxids',
   noSpareServer: 'the "trouble", because the quorum has no server to spare for it',
 } as const;
-
-const ALL: ReadonlySet<string> = new Set(Object.values(SKIPPED));
-
-export function isSkippedPhase(unchecked: string): boolean {
-  return ALL.has(unchecked);
-}

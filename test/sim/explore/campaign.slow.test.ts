@@ -1,6 +1,5 @@
 /** Campaigns without their threads: many seeds give one result, however they are divided among workers. */
 import { expect, onTestFinished, test } from "vitest";
-import { isSkippedPhase } from "../../../sim/run/phases/skipped.ts";
 import type { Actor } from "../../../core/actor.ts";
 import { setHashKey } from "../../../core/base/keyed-hash.ts";
 import { formatSpans, withSpan } from "../../../core/storage/lineage.ts";
@@ -96,7 +95,7 @@ test("a campaign counts the runs that were checked against the specification onl
   const shards = [1, 2].map((number) => {
     const tally = new Tally(newReport({}, number, 2));
     const outcome = OUTCOMES[number - 1]!;
-    const [first, ...rest] = outcome.runs.filter(({ uncheckedSteps = [] }) => uncheckedSteps.every(isSkippedPhase));
+    const [first, ...rest] = outcome.runs.filter(({ uncheckedSteps }) => uncheckedSteps === undefined);
     tally.add({ ...outcome, runs: [{ ...first!, uncheckedSteps: ["the rest"] }, ...rest] });
     return named(readReport(JSON.stringify(tally.report(1, true))), `shard ${number}`);
   });

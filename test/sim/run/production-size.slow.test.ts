@@ -36,11 +36,33 @@ test.each([
     "a lock whose release a full disk refuses",
     { ...playing(2, { recipe: "lock", holds: 5000 }), ...ALONE, ...FULL_DISK },
   ],
+  [
+    "a follower that has minutes of data to fetch",
+    {
+      network: { latency: [100_000, 100_000], window: 1024 },
+      clients: clients(1, {
+        pipeline: 1,
+        steps: [
+          {
+            at: 9000,
+            op: "create",
+            path: "/n",
+            mode: "persistentSequential",
+            data: 20_000,
+            repeat: { times: 120, every: 1 },
+          },
+        ],
+      }),
+      faults: [{ when: { at: 5000 }, fault: { kind: "crash", host: "follower", down: "forever" } }],
+      calmAt: 1_000_000,
+      phases: ["service"],
+    },
+  ],
   ["probes and a leader that serves no clients", { ensemble: { leaderServes: false }, probes: CLIENT_PROBE_NAMES }],
   ["a client that backs off for minutes", { ...outage(300_000), clients: clients(3, { reconnectDelayMax: 600_000 }) }],
 ])("a run passes, and skips no phase, with %s", (_, fields) => {
-  const { violation, uncheckedSteps } = runScenario(read(fields));
-  expect([violation, uncheckedSteps]).toEqual([undefined, undefined]);
+  const { violation, skippedPhases } = runScenario(read(fields));
+  expect([violation, skippedPhases]).toEqual([undefined, undefined]);
 });
 
 test("a recipe that cannot end within a day is refused", () => {
@@ -73,7 +95,7 @@ const SKIPPING = {
 
 test.each(Object.entries(SKIPPED))("the verdict names a phase that could check nothing: %s", (name, note) => {
   const { report, verdict } = timelineOf(read(SKIPPING[name]));
-  expect([report.violation, report.uncheckedSteps]).toEqual([undefined, [note]]);
+  expect([report.violation, report.skippedPhases]).toEqual([undefined, [note]]);
   expect(verdict.join("\n")).toContain(note);
 });
 
