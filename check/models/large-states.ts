@@ -1,5 +1,5 @@
 /**
- * The states of `queue` and `multiRegister` are an array and a Map, on which callers' models rely. Each step copies
+ * The states of `queue`, `multiRegister` and `map` are plain values, on which callers' models rely. Each step copies
  * them, so a history with large states is checked with an equivalent model whose states share their memory.
  */
 import type { Operation } from "../history.ts";
@@ -7,14 +7,17 @@ import type { Model } from "../model.ts";
 import type { Value } from "../values.ts";
 import { byUnit, sameValue, textOf } from "../values.ts";
 import { CanonicalMap } from "./canonical-map.ts";
+import type { MapInput } from "./map.ts";
+import { map } from "./map.ts";
 import type { MultiRegisterInput, RegisterAccess } from "./multi-register.ts";
 import { multiRegister, runTxn } from "./multi-register.ts";
 import type { QueueInput, QueueOutput } from "./queue.ts";
 import { queue } from "./queue.ts";
 import { SharedQueue } from "./shared-queue.ts";
+import { withSharedText } from "./shared-text.ts";
 import type { AnyModel } from "./table.ts";
 
-/** Up to this many elements or registers, a copy is cheap. */
+/** Up to this many elements, registers or appends, a copy is cheap. */
 const COPIED_MAX = 32;
 
 /** Returns `model` itself if its states are small, or if it has a caller's own functions on states. */
@@ -26,6 +29,10 @@ export function forLargeStates(model: AnyModel, operations: readonly Operation[]
   if (isVariantOf(multiRegister, model) && model.init === multiRegister.init) {
     const names = operations.flatMap(({ input }) => (input as MultiRegisterInput).value.map(([, name]) => name));
     return new Set(names).size > COPIED_MAX ? withSharedRegisters(model as typeof multiRegister) : model;
+  }
+  if (isVariantOf(map, model)) {
+    const appends = operations.filter(({ input }) => (input as MapInput).f === "append");
+    return appends.length > COPIED_MAX ? withSharedText(model as typeof map) : model;
   }
   return model;
 }
@@ -72,8 +79,13 @@ function withSharedRegisters(
       runTxn(state, input, output, (registers, name, value) => registers.with(name, value ?? undefined)),
     keyOf: (state) => state.id,
     describeState(state) {
-      const names = state.keys().sort(byUnit);
+      const names = state.keys().sort(byRegister);
       return multiRegister.describeState!(new Map(names.map((name) => [name, state.get(name) ?? null])));
     },
   };
+}
+
+/** Numbers sort by value. The other names begin with a quotation mark, which sorts before every number. */
+function byRegister(a: string, b: string): number {
+  return Number(a) - Number(b) || byUnit(a, b);
 }

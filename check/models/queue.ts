@@ -11,6 +11,8 @@ export type QueueInput = { readonly key?: string | number } & (
 /** The element that a dequeue returned, or null if the queue was empty. */
 export type QueueOutput = Value;
 
+const SHOWN_MAX = 10;
+
 /** A FIFO queue, initially empty. */
 export const queue: Model<readonly Value[], QueueInput, QueueOutput> = {
   init: () => [],
@@ -27,7 +29,11 @@ export const queue: Model<readonly Value[], QueueInput, QueueOutput> = {
     if (input.f === "enqueue") return `${named(input)} ${textOf(input.value)}`;
     return `${named(input)} → ${output === undefined ? "?" : textOf(output)}`;
   },
-  describeState: (state) => (state.length === 0 ? "it is empty" : `it holds ${state.map(textOf).join(", ")}`),
+  describeState(state) {
+    if (state.length === 0) return "it is empty";
+    const more = state.length > SHOWN_MAX ? ` and ${state.length - SHOWN_MAX} more` : "";
+    return `it holds ${state.slice(0, SHOWN_MAX).map(textOf).join(", ")}${more}`;
+  },
   complaint(input) {
     if (!isRecord(input)) return "its input is no object";
     const { f, value } = input;

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { findOrder as findWithCopies } from "../../../check/find-order.ts";
-import { findOrder, multiRegister, queue, withInitial } from "../../../check/index.ts";
+import { findOrder, map, multiRegister, queue, withInitial } from "../../../check/index.ts";
 import { forLargeStates } from "../../../check/models/large-states.ts";
 import { SharedQueue } from "../../../check/models/shared-queue.ts";
 
@@ -9,6 +9,9 @@ const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 const enqueue = (value) => ({ input: { f: "enqueue", value } });
 const dequeue = (output) => ({ input: { f: "dequeue" }, output });
 const txn = (...value) => ({ input: { f: "txn", value }, output: value });
+const append = (value) => ({ input: { f: "append", key: "k", value } });
+const put = (value) => ({ input: { f: "put", key: "k", value } });
+const get = (output) => ({ input: { f: "get", key: "k" }, output });
 const historyOf = (calls) => ({
   operations: calls.map(({ input, output, lasts = 1 }, i) => ({
     process: i,
@@ -52,7 +55,10 @@ const value = fc.constantFrom(1, "1", [1]);
 const result = fc.option(value);
 const access = fc.tuple(fc.constantFrom("r", "w"), fc.nat(1), result);
 
+const text = fc.constantFrom("", "1", "1".repeat(100), "1".repeat(200));
+
 test.each([
+  ["map", map, times(40, () => append("")), fc.oneof(text.map(append), value.map(put), text.map(get))],
   ["queue", queue, [...times(40, enqueue), ...times(40, dequeue)], fc.oneof(value.map(enqueue), result.map(dequeue))],
   ["multi-register", multiRegister, times(40, (i) => txn(["w", i, 1])), access.map((one) => txn(one))],
 ])("%s: shared and copied states give the same verdicts", (_, model, prefix, call) => {
@@ -66,4 +72,22 @@ test.each([
     kinds.add(kind);
   }
   expect(kinds).toEqual(new Set(["linearizable", "violation"]));
+});
+
+test("appended texts have short keys, which are equal exactly for equal texts", () => {
+  const pieces = times(500, (i) => `${i}:`);
+  const model = forLargeStates(map, pieces.map(append));
+  const empty = model.init();
+  const keyAfter = (calls) => model.keyOf(calls.reduce((state, { input }) => model.step(state, input), empty));
+  const key = keyAfter(pieces.map(append));
+  expect(key.length).toBeLessThan(200);
+  expect(keyAfter([put(pieces.join(""))])).toBe(key);
+  expect(keyAfter(pieces.with(0, "1:").map(append))).not.toBe(key);
+  expect(keyAfter([put(key)])).not.toBe(key);
+});
+
+test("an explanation shortens a long queue, and sorts registers by number", () => {
+  expect(queue.describeState(times(100, Number))).toBe("it holds 0, 1, 2, 3, 4, 5, 6, 7, 8, 9 and 90 more");
+  const history = historyOf([txn(...times(40, (i) => ["w", i, 1])), txn(["r", 0, 2])]);
+  expect(JSON.stringify(findOrder(history, multiRegister))).toContain("0 holds 1, 1 holds 1, 2 holds 1");
 });
