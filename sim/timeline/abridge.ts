@@ -17,17 +17,23 @@ const FAULTS_MAX = LINES_MAX - LAST_LINES;
 const PERIOD_MAX = 3;
 const TIMES_MIN = 3;
 /** In order of importance. */
-const SUFFERED: readonly Topic[] = ["expiry", "leader", "unanswered", "timeout"];
+const TOPIC_RANKS: readonly (readonly Topic[])[] = [
+  ["expiry", "election", "check"],
+  ["unanswered", "timeout", "leader"],
+];
+/** How many lines at the end always stay. Those of a failed run lead up to its violation. */
+const ENDING_LINES = { failed: LAST_LINES, passed: 1 } as const;
 
 /** `faults`: the lines of injected faults, each with its kind. */
 export function abridge(
   lines: readonly Line[],
   faults: ReadonlyMap<Line, string>,
   statesAt: (at: Micros) => ServerStates,
+  outcome: "failed" | "passed" = "failed",
 ): Line[] {
   const all = withoutRepetitions(lines);
   if (all.length <= LINES_MAX) return all;
-  const kept = linesToKeep(all, faults, recurrencesIn(all, new Set(lines)));
+  const kept = linesToKeep(all, faults, recurrencesIn(all, new Set(lines)), ENDING_LINES[outcome]);
   const short: Line[] = [];
   let omitted: Line[] = [];
   let shownStates: string | undefined;
@@ -76,6 +82,7 @@ function linesToKeep(
   all: readonly Line[],
   faults: ReadonlyMap<Line, string>,
   recurrences: ReadonlySet<Line>,
+  endingLines: number,
 ): Set<Line> {
   const newestFirst = all.toReversed();
   const struck = newestFirst.filter((line) => faults.has(line));
@@ -84,12 +91,15 @@ function linesToKeep(
   for (const line of struck) if (kept.size < FAULTS_MAX) kept.add(line);
   // Requests get no line as long as a fault has none.
   const eligible = kept.size === struck.length ? newestFirst : newestFirst.filter(({ weight }) => weight !== "minor");
-  for (const [i, line] of eligible.entries()) if (line.weight === "key" || i < LAST_LINES) kept.add(line);
-  const suffered = SUFFERED.map((topic) => all.filter((line) => line.topic === topic));
-  // The topics take turns, so that a frequent one does not hide another. The first expiry always stays.
-  for (const line of suffered[0]!.slice(0, 1)) kept.add(line);
-  for (let i = 0; i < LINES_MAX; i++) {
-    for (const line of suffered.flatMap((lines) => lines[i] ?? [])) if (kept.size < LINES_MAX) kept.add(line);
+  for (const [i, line] of eligible.entries()) if (line.weight === "key" || i < endingLines) kept.add(line);
+  const firstExpiry = all.find(({ topic }) => topic === "expiry");
+  if (firstExpiry !== undefined) kept.add(firstExpiry);
+  for (const topics of TOPIC_RANKS) {
+    const byTopic = topics.map((topic) => all.filter((line) => line.topic === topic));
+    // The topics of one rank take turns, so that a frequent one does not hide another.
+    for (let i = 0; i < LINES_MAX; i++) {
+      for (const line of byTopic.flatMap((lines) => lines[i] ?? [])) if (kept.size < LINES_MAX) kept.add(line);
+    }
   }
   for (const weight of ["turn", "minor"] as const) {
     for (const line of eligible)

@@ -49,6 +49,8 @@ interface NewEpoch {
 }
 
 const LEADER: About = { topic: "leader" };
+const ELECTION: About = { topic: "election" };
+const CHECK: About = { topic: "check" };
 const VERBS: Partial<Record<RoleName, string>> = { following: "follow", observing: "observe" };
 
 export class TimelineBuilder {
@@ -100,7 +102,10 @@ export class TimelineBuilder {
         if (event.learner !== undefined && this.#servers.of(event.learner).chosen !== event.host) return;
         return interval.add(at, `${event.host} ${event.text}`, "turn", aboutClosed(event.host, event.client));
       case "visited":
-        return interval.add(at, `${event.host} ${event.text}`, this.#listing.weightOf(event));
+        return interval.add(at, `${event.host} ${event.text}`, this.#listing.weightOf(event), {
+          topic: event.topic,
+          clients: [event.host],
+        });
       case "unsent":
       case "repair":
         return interval.add(at, `${event.host} ${event.text}`, "key");
@@ -135,9 +140,11 @@ export class TimelineBuilder {
     const { at, fault } = event;
     if (fault.kind === "crash") this.#killed.add(fault.host);
     const isCheck = at >= this.#healAt && !ERROR_EXITS.has(event.scheduled);
-    if (isCheck && fault.kind === "heal") return this.#milestone(at, "all faults healed; checking recovery");
+    if (isCheck && fault.kind === "heal")
+      return this.#milestone(at, "all faults healed; checking recovery", "turn", CHECK);
     const isKill = isCheck && fault.kind === "crash" && fault.down === Infinity;
-    this.#milestone(at, isKill ? `${fault.host} is killed; its session must expire` : formatFaultEvent(event), weight);
+    if (isKill) return this.#milestone(at, `${fault.host} is killed; its session must expire`, weight, CHECK);
+    this.#milestone(at, formatFaultEvent(event), weight);
     const isInjected = at < this.#healAt && !ERROR_EXITS.has(event.scheduled);
     if (isInjected && weight !== "minor") this.faultLines.set(this.#lines.at(-1)!, fault.kind);
   }
@@ -257,7 +264,7 @@ export class TimelineBuilder {
     const clauses = [`${leader} leads epoch ${epoch}${having}`];
     if (followers.length > 0)
       clauses.push(`${list(followers.toSorted(byName))} follow${followers.length === 1 ? "s" : ""}`);
-    this.#interval.add(at, [...clauses, ...more].join("; "), "turn", LEADER);
+    this.#interval.add(at, [...clauses, ...more].join("; "), "turn", ELECTION);
     this.#newEpoch = undefined;
   }
 

@@ -39,7 +39,7 @@ type ServerEvent =
   /** The host closes a connection: that of `learner`, or else one between `client` and a server. */
   | { readonly kind: "closed"; readonly text: string; readonly learner?: string; readonly client?: string }
   | { readonly kind: "repair"; readonly text: string; readonly mark: ServerMark }
-  | { readonly kind: "visited" | "unsent"; readonly text: string };
+  | { readonly kind: "visited" | "unsent"; readonly text: string; readonly topic?: "readOnly" };
 
 export type RunEvent = { readonly at: Micros } & (
   | (ServerEvent & { readonly host: string })
@@ -75,10 +75,10 @@ export interface ReusedZxid {
 }
 
 export class EventLog implements Observer {
-  /** When each expiry took effect, by the unsigned id of the session. */
+  /** When a server decided each expiry that took effect, by the unsigned id of the session. */
   readonly expiredAt: Map<bigint, Micros> = new Map();
-  /** The sessions that a leader has found expired. It may fail to commit that. */
-  readonly #expiring = new Set<bigint>();
+  /** The sessions that a leader has found expired, and when. It may fail to commit that. */
+  readonly #expiring = new Map<bigint, Micros>();
   readonly #servers: RunEvent[] = [];
   readonly #reported = new Map<string, string>();
   #world: Pick<Simulator, "now"> | undefined;
@@ -113,7 +113,7 @@ export class EventLog implements Observer {
   events(): RunEvent[] {
     const { calls, connections, visits, unsent = [], misbehaviours = [], timeouts = [] } = this.history;
     const all: RunEvent[] = visits.map(({ client, server, at }) => {
-      return { at, kind: "visited", host: client, text: `connects read-only to ${server}` };
+      return { at, kind: "visited", host: client, topic: "readOnly", text: `connects read-only to ${server}` };
     });
     for (const { client, how, server, at, cutShort } of misbehaviours) {
       const early = cutShort === 0 ? "" : `; ${plural(cutShort, "connection")} ended early or got no answer`;
@@ -215,10 +215,11 @@ export class EventLog implements Observer {
   }
   onSessionClosed(_host: string, session: bigint): void {
     const id = BigInt.asUintN(64, session);
-    if (this.#expiring.delete(id) && !this.expiredAt.has(id)) this.expiredAt.set(id, this.#world!.now);
+    const at = this.#expiring.get(id);
+    if (at !== undefined && !this.expiredAt.has(id)) this.expiredAt.set(id, at);
   }
   onMark(host: string, mark: ServerMark, detail?: string): void {
-    if (mark === "sessionExpired" && detail !== undefined) this.#expiring.add(BigInt(detail));
+    if (mark === "sessionExpired" && detail !== undefined) this.#expiring.set(BigInt(detail), this.#world!.now);
     if (mark === "localSessionExpired" && detail !== undefined) this.expiredAt.set(BigInt(detail), this.#world!.now);
     if (mark === "historySetAside") this.#add(host, { kind: "repair", mark, text: "sets its history aside" });
     if (mark === "repairStarted")

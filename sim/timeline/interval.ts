@@ -26,9 +26,19 @@ export interface Line {
 }
 
 /** The kinds of event that a shortened timeline folds, or keeps first. */
-export type Topic = "leader" | "expiry" | "unanswered" | "timeout" | "dropped" | "connect" | "reconnect";
+export type Topic =
+  | "check"
+  | "election"
+  | "readOnly"
+  | "leader"
+  | "expiry"
+  | "unanswered"
+  | "timeout"
+  | "dropped"
+  | "connect"
+  | "reconnect";
 export interface About {
-  readonly topic?: Topic;
+  readonly topic?: Topic | undefined;
   readonly clients?: readonly string[];
 }
 export type TopicLine = Line & About;

@@ -9,7 +9,7 @@ import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { invariantOf, labelOf } from "../base/invariants.ts";
 import { whyIdle } from "./ineffective.ts";
 import { expectedCallsToList } from "./expected-calls.ts";
-import { fold } from "./fold.ts";
+import { fold, foldFaults } from "./fold.ts";
 import { abridge } from "./abridge.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
@@ -129,7 +129,9 @@ export function buildTimeline(
   );
   const all = builder.format(violation === undefined ? events : untilViolatingReply(events, violation));
   const standingsAt = (at: number): ServerStates => statesOf(scenario, events, at);
-  const shown = full ? all : abridge(fold(all, builder.faultLines), builder.faultLines, standingsAt);
+  const { lines, faults } = foldFaults(all, builder.faultLines);
+  const outcome = (violation ?? skipped) === undefined ? "passed" : "failed";
+  const shown = full ? all : abridge(fold(lines, faults), faults, standingsAt, outcome);
   return {
     opening: formatOpening(scenario, struck, mutants),
     lines: withViolation(shown.map(publicFieldsOf), violation),

@@ -439,6 +439,7 @@ export class SimClient implements ScenarioClient {
   }
 
   #onDisconnected(cx: Context, expired: boolean): void {
+    if (this.#timeout > 0) this.#options.history.disconnected(this.#options.name);
     this.#conn = undefined;
     this.#connection = undefined;
     this.#ready = false;

@@ -156,6 +156,8 @@ export class ClientHistory {
   readonly calls: Call[] = [];
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
+  /** When clients left or lost a connection that a server had accepted, a read-only one too. */
+  readonly disconnects: { readonly client: string; readonly at: Micros }[] = [];
   /** The steps with an `expect` that ended in the client library's queue, or in an expired session. */
   readonly unsent: {
     readonly client: string;
@@ -202,6 +204,10 @@ export class ClientHistory {
     const connection: Connection = { client, session, server, began: this.#now(), forgotten, heard: [] };
     this.connections.push(connection);
     return connection;
+  }
+
+  disconnected(client: string): void {
+    this.disconnects.push({ client, at: this.#now() });
   }
 
   visited(client: string, server: string): void {

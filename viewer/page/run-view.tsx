@@ -124,6 +124,7 @@ export function RunView({ recording, address, update, toggleTheme, whatIf }: Pro
   );
   const tab = tabs.find((name) => name === address.tab) ?? tabs[0];
   const list = { recording, cursor, onPick: select };
+  const opensAt = violation || address.at !== undefined ? undefined : recording.opening?.firstFaultAt;
   // Panning must not rebuild the tables.
   const inspector = useMemo(
     () => states.length > 0 && <Inspector recording={recording} cursor={cursor} />,
@@ -176,7 +177,7 @@ export function RunView({ recording, address, update, toggleTheme, whatIf }: Pro
                 ))}
               </>
             )}
-            {tab === "timeline" && <EventList {...list} entries={timeline} />}
+            {tab === "timeline" && <EventList {...list} entries={timeline} opensAt={opensAt} />}
             {tab === "events" && <EventList {...list} entries={found} />}
             {tab === "what if" && whatIf!(cursor)}
             {tab === "help" && (

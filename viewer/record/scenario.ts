@@ -41,7 +41,7 @@ export function recordScenario(scenario: Scenario, mutants: Mutants): Required<P
     standalone: scenario.standalone === true,
   };
   const recording = recordRun({ ...hosts, log, timeline, violation, probe });
-  const opening = timeline.measured && openingOf(recording.items, timeline.measured);
+  const opening = timeline.measured && openingOf(recording.items, timeline.measured, log.serverEvents);
   return {
     recording: { ...recording, impact: timeline.impact, opening, hash: hash.toString(16) },
     experiment: { scenario: writeScenario(scenario), mutants: [...mutants] },

@@ -5,10 +5,11 @@ import type { Impact } from "./impact.ts";
 const LISTED_MAX = 3;
 
 /** A sentence for each kind of impact that the run had. */
-export function formatImpact({ outages, elections, expiredSessions, requests }: Impact): string[] {
+export function formatImpact({ outages, elections, disconnections, expiredSessions, requests }: Impact): string[] {
   return [
     ...formatOutages(outages),
     ...formatElections(elections),
+    ...formatDisconnections(disconnections),
     ...formatExpiries(expiredSessions),
     ...formatRequests(requests),
   ];
@@ -34,14 +35,23 @@ function formatElections(elections: Impact["elections"]): string[] {
   return [`${plural(elections.length, "election")} after the first chose ${list([...winners, ...more])}.`];
 }
 
+function formatDisconnections(periods: Impact["disconnections"]): string[] {
+  if (periods.length === 0) return [];
+  const longest = formatLength(periods.reduce((most, { lasted }) => Math.max(most, lasted), 0));
+  return [`${formatClients(periods)} had no connection for ${periods.length > 1 ? "up to " : ""}${longest}.`];
+}
+
+function formatClients(events: readonly { readonly client: string }[]): string {
+  const clients = [...new Set(events.map(({ client }) => client))];
+  return clients.length > LISTED_MAX ? plural(clients.length, "client") : list(clients);
+}
+
 function formatExpiries(expiries: Impact["expiredSessions"]): string[] {
   if (expiries.length === 0) return [];
-  const clients = [...new Set(expiries.map(({ client }) => client))];
-  const owners = clients.length > LISTED_MAX ? plural(clients.length, "client") : list(clients);
   const first = instant(expiries[0]!.at);
   const last = instant(expiries.at(-1)!.at);
   const when = first === last ? `at ${first}` : `between ${first} and ${last}`;
-  return [`${plural(expiries.length, "session")} of ${owners} expired ${when}.`];
+  return [`${plural(expiries.length, "session")} of ${formatClients(expiries)} expired ${when}.`];
 }
 
 function formatRequests({ total, unanswered, unsent, errors }: Impact["requests"]): string[] {

@@ -8,6 +8,7 @@ import type { Scenario } from "../../scenario/scenario.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
 import type { EventLog } from "../event-log.ts";
 import { closingChecksAt } from "./closing-checks.ts";
+import { disconnectionsOf } from "./disconnections.ts";
 import { outagesOf } from "./outages.ts";
 import { outcomesOf } from "./requests.ts";
 
@@ -16,6 +17,7 @@ export interface Impact {
   readonly until: Millis;
   readonly outages: readonly { readonly at: Millis; readonly lasted: Millis; readonly ended: boolean }[];
   readonly elections: readonly { readonly at: Millis; readonly leader: string; readonly epoch: number }[];
+  readonly disconnections: readonly { readonly at: Millis; readonly lasted: Millis; readonly client: string }[];
   readonly expiredSessions: readonly { readonly at: Millis; readonly client: string }[];
   readonly requests: {
     readonly total: number;
@@ -54,6 +56,11 @@ export function impactOf(
         one.kind === "established" ? { at: toMillis(one.at), leader: one.host, epoch: one.epoch } : [],
       )
       .slice(1),
+    disconnections: disconnectionsOf(scenario, history, end).map(({ client, from, until }) => ({
+      at: toMillis(from),
+      lasted: toMillis(Math.min(until, end) - from),
+      client,
+    })),
     expiredSessions: expiriesOf(log, end),
     requests: { total, unanswered: unanswered.length, unsent, errors },
   };

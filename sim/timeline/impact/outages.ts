@@ -5,6 +5,7 @@
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { Strike } from "../../faults/fault-log.ts";
+import type { Fault } from "../../faults/table.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Disks, RunEvent, TxnStep } from "../event-log.ts";
 import { stallLimitOf, WriteQuorum } from "./write-quorum.ts";
@@ -33,7 +34,7 @@ export function outagesOf(
     ]);
   const all = [...events, ...changes.filter(({ at }) => at <= end)].sort((a, b) => a.at - b.at);
   for (const [i, one] of all.entries()) {
-    if ("change" in one) quorum.onFault(one.fault, one.change);
+    if ("change" in one) outages.onFault(one.at, one.fault, one.change);
     else outages.on(one);
     if (all[i + 1]?.at !== one.at) outages.checkQuorum(one.at);
   }
@@ -48,6 +49,9 @@ class Outages {
   /** The first and the last step of a txn. */
   readonly #steps: readonly [TxnStep, TxnStep];
   readonly #periods: Period[] = [];
+  readonly #isStandalone: boolean;
+  /** How many faults make a standalone server discard the txns that it cannot log. */
+  #obstacles = 0;
   #committedAt: Micros = -1;
   #withoutQuorumSince: Micros | undefined = 0;
   /** The leader's newest uncommitted txn, and since when it has had one and has committed none. */
@@ -56,7 +60,8 @@ class Outages {
   constructor(scenario: Scenario, quorum: WriteQuorum) {
     this.#quorum = quorum;
     this.#stallLimit = stallLimitOf(scenario) * MICROS_PER_MILLI;
-    this.#steps = scenario.standalone === true ? ["logged", "durable"] : ["proposed", "committed"];
+    this.#isStandalone = scenario.standalone === true;
+    this.#steps = this.#isStandalone ? ["logged", "durable"] : ["proposed", "committed"];
   }
 
   on(event: RunEvent): void {
@@ -67,6 +72,14 @@ class Outages {
     const [first, last] = this.#steps;
     if (event.step === first) this.#waiting = { zxid: event.zxid, since: this.#waiting?.since ?? event.at };
     if (event.step === last) this.#onCommit(event.at, event.zxid);
+  }
+
+  /** A fault begins (1) or ends (-1). */
+  onFault(at: Micros, fault: Fault, change: number): void {
+    this.#quorum.onFault(fault, change);
+    if (!this.#isStandalone || fault.kind !== "diskFull") return;
+    this.#obstacles += change;
+    if (this.#obstacles === 0) this.#endWait(at);
   }
 
   checkQuorum(at: Micros): void {

@@ -6,11 +6,13 @@ import type { Micros } from "../../base/time.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { clientsOf } from "../../scenario/scenario.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
-import type { Act } from "../../workload/steps.ts";
+import type { Act, Step } from "../../workload/steps.ts";
 import { isRequest } from "../../workload/steps.ts";
 
 /** The library may complete these without a packet. */
 const LOCAL_OPS: ReadonlySet<string> = new Set(["addAuth", "removeWatches", "closeSession"]);
+/** A recipe learns from these what the other clients have done. */
+const RECIPE_REPLIES: ReadonlySet<string> = new Set(["NONODE", "NODEEXISTS", "BADVERSION"]);
 
 export interface Outcomes {
   readonly total: number;
@@ -27,10 +29,20 @@ export function outcomesOf(scenario: Scenario, history: ClientHistory, end: Micr
   // Clients repeat their credentials on every connection.
   const calls = history.calls.filter(({ asked, request }) => asked < end && request.op !== "addAuth");
   const errors: Record<string, number> = {};
-  for (const error of calls.flatMap((call) => failureOf(call) ?? [])) errors[error] = (errors[error] ?? 0) + 1;
+  const withRecipe = new Set(clientsOf(scenario).filter((_, i) => scenario.clients[i]?.plays !== undefined));
+  for (const call of calls) {
+    const error = failureOf(call);
+    if (error === undefined || expects(call.request, error)) continue;
+    if (withRecipe.has(call.client) && RECIPE_REPLIES.has(error)) continue;
+    errors[error] = (errors[error] ?? 0) + 1;
+  }
   const unanswered = calls.filter(({ client, asked, answered }) => answered === Infinity && isOver(client, asked));
   const unsent = unsentSteps(scenario, history).filter(({ client, at }) => isOver(client, at)).length;
   return { total: calls.length + unsent, unanswered, unsent, errors };
+}
+
+function expects(act: Act, error: string): boolean {
+  return [(act as Step).expect].flat().some((result) => result === error);
 }
 
 function failureOf(call: Call): string | undefined {

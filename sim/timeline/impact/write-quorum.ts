@@ -95,6 +95,8 @@ export class WriteQuorum {
         return [`${fault.from}>${fault.to}`];
       case "partition":
         return separatedPairs(fault).map(([from, to]) => `${from}>${to}`);
+      case "diskFull":
+        return fault.room === 0 ? [`${fault.host} disk`] : [];
       case "slowDisk":
         return this.#stalls(fault) ? [`${fault.host} disk`] : [];
       case "late":

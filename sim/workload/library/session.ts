@@ -360,7 +360,9 @@ export class LibrarySession {
 
   #onState(state: ClientState): void {
     const previous = this.#state;
+    const wasConnected = this.#isConnected;
     this.#state = state;
+    if (wasConnected && !this.#isConnected) this.#caller.history.disconnected(this.#caller.name);
     const wrong = this.#explainState(state, previous);
     if (wrong !== undefined) this.#caller.report("K3", `went from ${previous} to ${state}${wrong}`);
     if (this.#isConnected) this.#sentAt = this.#now;

@@ -15,3 +15,9 @@ test("what clients suffered stays before later milestones", () => {
   const later = Array.from({ length: 100 }, (_, at) => ({ at, text: `event ${at}`, weight: "turn" }));
   expect(abridge([...suffered, ...later], new Map(), () => ({ format: () => "" })).slice(0, 3)).toEqual(suffered);
 });
+
+test("a passing run keeps its elections and expiries before its timeouts and its last lines", () => {
+  const topics = ["election", "expiry", "timeout", "reconnect"].flatMap((topic) => Array(18).fill(topic));
+  const lines = topics.map((topic, at) => ({ at, text: `event ${at}`, weight: "minor", topic }));
+  expect(abridge(lines, new Map(), () => ({ format: () => "" }), "passed").slice(0, 36)).toEqual(lines.slice(0, 36));
+});

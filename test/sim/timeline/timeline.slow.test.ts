@@ -112,9 +112,13 @@ test("a long timeline keeps its end, and shows the servers' states where it omit
   const short = timelineOf(busy);
   expect(full.lines.length).toBeGreaterThan(60);
   expect(short.lines.length).toBeLessThan(50);
-  expect(short.lines.some(({ text }) => /^\(\d+ events? omitted\) server\d leads epoch \d+, /.test(text))).toBe(true);
+  expect(
+    short.lines.some(({ text }) =>
+      /^\(\d+ events omitted, including 32 faults\) server\d leads epoch \d+, /.test(text),
+    ),
+  ).toBe(true);
   // What is only counted there is told here.
-  expect(full.lines).toEqual(expect.arrayContaining(short.lines.slice(-10).filter(({ weight }) => weight === "turn")));
+  expect(full.lines).toEqual(expect.arrayContaining(short.lines.slice(-5).filter(({ weight }) => weight === "turn")));
 });
 
 test("repeated lines of a timeline are collapsed", () => {
