@@ -16,6 +16,8 @@ export interface RemovalWindow {
   stage: "unseen" | "inspected" | "reclaimed" | "guarded";
   /** The server was stopping, so its last check may have come before the removal. */
   readonly isLate: boolean;
+  /** The server has renamed a snapshot into place, perhaps for a removed one, and has yet to sync that name. */
+  isPublishing?: boolean;
 }
 
 /**
@@ -65,6 +67,8 @@ export class RemovalWindows {
     if (verb === "reclaim" && this.paused.get(host) === "inspected") this.paused.delete(host);
     const window = this.open.get(host);
     if (window === undefined || outcome.kind === "failed") return;
+    if (verb === "rename" && name.includes("/snapshot.")) window.isPublishing = true;
+    if (verb === "syncDirectory" && name === SNAPSHOT_DIRECTORY) window.isPublishing = false;
     const { stage } = window;
     if (stage === "unseen" && verb === "inspect") window.stage = "inspected";
     if (stage === "inspected" && verb === "reclaim" && this.suspended.has(host)) window.stage = "reclaimed";
@@ -76,7 +80,10 @@ export class RemovalWindows {
     if (mark === "filesLost") this.suspended.add(host);
     if (mark === "filesLost" && phase === "paused") this.paused.set(host, "inRole");
     if (mark === "filesRewritten") for (const table of [this.suspended, this.paused]) table.delete(host);
-    return mark === "filesChecked" && this.open.get(host)?.stage !== "unseen" && this.open.delete(host);
+    const window = this.open.get(host);
+    // A check that has rewritten nothing syncs nothing either, so the next one closes the window.
+    if (window?.stage === "inspected" && window.isPublishing === true) return false;
+    return mark === "filesChecked" && window?.stage !== "unseen" && this.open.delete(host);
   }
 
   /** Returns the window in which the process has ended, unless its exit code says that its files are complete. */

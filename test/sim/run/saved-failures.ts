@@ -307,6 +307,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "best-copy-has-effects-of-lost-txns": {
     bug: patch("D6", "sim/checkers/waivers/tracker.js", 'invariant === "D6"', "false"),
   },
+  "snapshot-replaces-a-removed-one-during-a-check": {
+    bug: patch("R2", "sim/checkers/disk/removal-windows.js", "window.isPublishing === true", "false"),
+  },
   "standalone-server-loses-its-disk": { bug: patch("D5", "sim/scenario/bounds.js", "voters === 1", "false") },
   "backup-has-compressed-snapshots": {
     bug: patch("R2", "sim/run/procedures/files.js", "«SNAPSHOT.test(name)» || LOG", "false"),
