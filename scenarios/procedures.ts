@@ -3,7 +3,7 @@ import type { ProcedureStep } from "../sim/scenario/procedure.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { NamedScenario } from "./named-scenario.ts";
-import { crashAt } from "../sim/faults/records.ts";
+import { crashAt, faultAt } from "../sim/faults/records.ts";
 
 const THREE = ["server1", "server2", "server3"];
 const [OLD, OTHERS] = [THREE.slice(0, 1), THREE.slice(1)];
@@ -293,13 +293,13 @@ export const PROCEDURES: readonly NamedScenario[] = [
       name: "logs-mounted-late",
       about: "All members start without their log disks, and wait. The first disk to return lacks the last writes.",
       ensemble: { recoverFromBestCopy: true, syncLimit: 2 },
+      faults: [faultAt(400, { kind: "pause", host: "server1", lasts: 100 })],
       procedure: {
         kind: "lost-quorum",
         steps: [
           ...FIRST_HISTORY,
-          { op: "kill", servers: OLD },
-          { op: "write", servers: OTHERS, count: 4 },
-          { op: "kill", servers: OTHERS },
+          { op: "write", servers: OTHERS, count: 4, at: 410 },
+          { op: "kill", servers: THREE },
           { op: "unmountLogs", servers: THREE },
           { op: "start", servers: THREE },
           ...mountAfterWait("server1"),
