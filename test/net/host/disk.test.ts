@@ -540,7 +540,8 @@ test.each(["open", "close", "unlink", "rename", "readdir"])(
   async (name) => {
     const log = new Site().root;
     const bench = start({ log });
-    const stall = Promise.withResolvers();
+    const stall = {};
+    stall.promise = new Promise((resolve) => (stall.resolve = resolve));
     onTestFinished(() => stall.resolve());
     const call = fs[name];
     let stalled = 0;
