@@ -297,8 +297,6 @@ function missingMounts(draft: ProcedureDraft): Result {
   const lagging = draft.shuffled(servers).slice(0, draft.prng.below(1 + (servers.length >> 1)));
   const current = without(servers, lagging);
   const unmounted = draft.rarely(2) ? current : servers;
-  // Without forceSync a server keeps no marks.
-  draft.config = { forceSync: true };
   draft.ensemble = { recoverFromBestCopy: true, autoRepair: true };
   draft.create(servers);
   draft.stop(lagging);

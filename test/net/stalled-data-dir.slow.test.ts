@@ -87,7 +87,8 @@ posix("while dataDir stalls, a write waits for the mark of a new log, and reads 
   const site = await new Site(...LINES).start();
   const writer = await site.connect();
   const reader = await site.connect();
-  const stall = Promise.withResolvers();
+  const stall = {};
+  stall.promise = new Promise((resolve) => (stall.resolve = resolve));
   const { open } = fs;
   const spy = vi.spyOn(fs, "open").mockImplementation((file, ...rest) => {
     if (String(file).startsWith(site.path("data"))) void stall.promise.then(() => open(file, ...rest));
