@@ -293,7 +293,7 @@ export const PROCEDURES: readonly NamedScenario[] = [
       name: "logs-mounted-late",
       about: "All members start without their log disks, and wait. The first disk to return lacks the last writes.",
       ensemble: { recoverFromBestCopy: true, syncLimit: 2 },
-      faults: [faultAt(400, { kind: "block", from: "server3", to: "server1", lasts: 100 })],
+      faults: [faultAt(400, { kind: "slow", from: "server3", to: "server1", by: 50, lasts: 100 })],
       procedure: {
         kind: "lost-quorum",
         steps: [
