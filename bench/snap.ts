@@ -1,7 +1,7 @@
 /** `npm run bench:snap`: a large tree reaches an empty member, and then a stale one, while a client writes. Linux only. */
 import fs from "node:fs";
 import { whole } from "../cli/options/integer.ts";
-import { connect } from "../net/client.ts";
+import { connect } from "../net/client/client.ts";
 import { Ensemble, type Member } from "../test/interop/support/ensemble.ts";
 import { script } from "../test/support/script.ts";
 

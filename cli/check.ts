@@ -18,7 +18,7 @@ import {
 } from "../check/index.ts";
 import { DataReader } from "../check/formats/data-reader.ts";
 import { findIgnored } from "../check/models/unchecked.ts";
-import { decodeText } from "../net/read-file.ts";
+import { decodeText } from "../net/system/read-file.ts";
 import { recordHistory } from "../viewer/record/history.ts";
 import type { PageOptions } from "./options/page.ts";
 import { writePage } from "./options/page.ts";

@@ -1,5 +1,5 @@
 /** The options of `vivarium ensemble`. */
-import type { LogLevel } from "../net/logger.ts";
+import type { LogLevel } from "../net/logging/logger.ts";
 
 export interface EnsembleOptions {
   readonly servers: number;

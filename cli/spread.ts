@@ -11,7 +11,7 @@ import { Option } from "commander";
 import type { Command } from "commander";
 import { escapeLine } from "../core/base/printable.ts";
 import { spawn } from "cross-spawn";
-import { isWindows } from "../net/platform.ts";
+import { isWindows } from "../net/system/platform.ts";
 import { seedUpTo } from "./options/seed.ts";
 import { whole } from "./options/integer.ts";
 

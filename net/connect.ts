@@ -8,12 +8,12 @@
  * await zk.close();
  * ```
  */
-export { connect, open } from "./client.ts";
-export type { ConnectOptions } from "./client.ts";
-export type { ClientDiallingOptions } from "./client-dialling.ts";
-export type { ClientTlsOptions } from "./client-tls.ts";
-export type { RequestMessage, StateMessage } from "./client-hooks.ts";
-export type { PlainLogger } from "./plain-logger.ts";
+export { connect, open } from "./client/client.ts";
+export type { ConnectOptions } from "./client/client.ts";
+export type { ClientDiallingOptions } from "./client/dialling.ts";
+export type { ClientTlsOptions } from "./client/tls.ts";
+export type { RequestMessage, StateMessage } from "./client/hooks.ts";
+export type { PlainLogger } from "./logging/plain-logger.ts";
 export * from "../core/client/index.ts";
 export type { SaslExchange, SaslInitiator, SaslResult } from "../core/protocol/sasl.ts";
 export type { KerberosLogin } from "./sasl/gssapi-exchanges.ts";

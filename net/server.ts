@@ -15,20 +15,20 @@ import type { Facts } from "../core/actor.ts";
 import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 import { configFromSettings, readConfigFile } from "./config/file.ts";
 import type { ServeConfig, Settings } from "./config/file.ts";
-import { openDirectories } from "./data-directory.ts";
+import { openDirectories } from "./directories/data-directory.ts";
 import type { Halt } from "./host/host.ts";
 import { openEndpoints } from "./http/endpoints.ts";
-import { Instance } from "./instance.ts";
-import { factsOf } from "./plain-logger.ts";
-import type { PlainLogger } from "./plain-logger.ts";
-import { portsOf } from "./server-listeners.ts";
-import { ExitCode } from "./start-error.ts";
-import { asConfigError, asStartError } from "./system-error.ts";
-import { volumeWarnings } from "./volume-size.ts";
+import { Instance } from "./server/instance.ts";
+import { factsOf } from "./logging/plain-logger.ts";
+import type { PlainLogger } from "./logging/plain-logger.ts";
+import { portsOf } from "./server/listeners.ts";
+import { ExitCode } from "./system/start-error.ts";
+import { asConfigError, asStartError } from "./system/system-error.ts";
+import { volumeWarnings } from "./directories/volume-size.ts";
 
-export { StartError } from "./start-error.ts";
+export { StartError } from "./system/start-error.ts";
 export type { Settings } from "./config/file.ts";
-export type { PlainLogger } from "./plain-logger.ts";
+export type { PlainLogger } from "./logging/plain-logger.ts";
 export type { Halt } from "./host/host.ts";
 
 /** Options of {@link startServer}. */
@@ -86,7 +86,7 @@ async function start(serve: ServeConfig, options: StartOptions): Promise<Running
   const ports = await portsOf(serve, facts.log.bind(facts));
   const audit =
     serve.audit &&
-    new (await import("./audit-log.ts")).AuditLog(serve.audit.directory, serve.where("audit.enable"), facts);
+    new (await import("./monitoring/audit-log.ts")).AuditLog(serve.audit.directory, serve.where("audit.enable"), facts);
   const directories = openDirectories(serve);
   const serverId = (serve.ensemble === undefined ? directories.serverId : undefined) ?? serve.server.serverId;
   const instance = new Instance({ ...serve, server: { ...serve.server, serverId, audit } }, ports, facts);

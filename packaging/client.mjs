@@ -53,7 +53,7 @@ async function writeCommonJs() {
     format: "cjs",
     platform: "node",
     banner: { js: '"use strict";' },
-    // net/package-files.ts does without it.
+    // net/system/package-files.ts does without it.
     logOverride: { "empty-import-meta": "silent" },
   });
   write("cjs/package.json", '{ "type": "commonjs" }\n');

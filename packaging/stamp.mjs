@@ -1,4 +1,4 @@
-// Records the version and the time of the build in the module net/build-stamp.ts, and the simulator's fingerprint.
+// Records the version and the time of the build in the module net/system/build-stamp.ts, and the simulator's fingerprint.
 // Runs after tsc and before the bundles, as part of `npm run build`.
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -6,7 +6,7 @@ import path from "node:path";
 
 const { version } = JSON.parse(readFileSync("package.json", "utf8"));
 const stamp = { version, time: new Date().toISOString() };
-writeFileSync("dist/net/build-stamp.js", `export const BUILD_STAMP = ${JSON.stringify(stamp)};\n`);
+writeFileSync("dist/net/system/build-stamp.js", `export const BUILD_STAMP = ${JSON.stringify(stamp)};\n`);
 
 // The fingerprint's runs take seconds, so they are repeated only if the code that they run has changed.
 const recorded = path.normalize("dist/sim/explore/recorded-fingerprint.js");

@@ -1,6 +1,6 @@
 /** Runs a scenario's servers as Apache ZooKeeper: translates its settings, and names what Apache cannot do. */
 import { spawnSync } from "node:child_process";
-import { ExitCode, StartError } from "../net/start-error.ts";
+import { ExitCode, StartError } from "../net/system/start-error.ts";
 import { FAST_ENSEMBLE } from "../sim/ensemble/ensemble.ts";
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";

@@ -3,7 +3,7 @@
 import { rmSync } from "node:fs";
 import { build } from "esbuild";
 
-// As deep as dist/net, from where the server finds the files of the package.
+// net/system/package-files.ts finds the files of the package from this depth.
 const outdir = "dist/bundle";
 rmSync(outdir, { recursive: true, force: true });
 await build({

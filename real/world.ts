@@ -4,7 +4,7 @@
  * (`fact`), a packet (`says`) or a client's write.
  */
 import type { Millis } from "../core/actor.ts";
-import { ExitCode } from "../net/start-error.ts";
+import { ExitCode } from "../net/system/start-error.ts";
 import { waiversFor } from "../sim/scenario/bounds.ts";
 import { STEADY_CLOCK } from "../sim/world/host/clock.ts";
 import type { Waivers } from "../sim/faults/waivers.ts";

@@ -9,7 +9,7 @@ import { Option } from "commander";
 import { whole } from "../../cli/options/integer.ts";
 import { DELAYS_FAILOVER } from "../../core/client/backoff.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { Ensemble } from "../../test/interop/support/ensemble.ts";
 import type { Member } from "../../test/interop/support/ensemble.ts";
 import { script } from "../../test/support/script.ts";

@@ -13,7 +13,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { InvalidArgumentError } from "commander";
 import { whole } from "../../cli/options/integer.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { startServer } from "../../test/interop/support/servers.ts";
 import type { RunningServer } from "../../test/interop/support/servers.ts";
 import { script } from "../../test/support/script.ts";
@@ -37,7 +37,7 @@ function nativeProject(directory: string): string {
 }
 
 function checkout(directory: string): string {
-  if (existsSync(path.join(directory, "net/client.ts"))) return path.resolve(directory);
+  if (existsSync(path.join(directory, "net/connect.ts"))) return path.resolve(directory);
   throw new InvalidArgumentError("It is not a checkout of Vivarium.");
 }
 

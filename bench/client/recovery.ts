@@ -4,7 +4,7 @@
  */
 import { whole } from "../../cli/options/integer.ts";
 import type { ClientState, ZooKeeper } from "../../core/client/index.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { startServer } from "../../test/interop/support/servers.ts";
 import { script } from "../../test/support/script.ts";
 import { Door } from "./door.ts";

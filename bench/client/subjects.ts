@@ -4,7 +4,7 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { zookeeper } from "../../test/support/node-zookeeper-client.ts";
 
 /** `failed` when there was no answer, whatever the reason. */
@@ -37,7 +37,7 @@ export const SUBJECTS: Readonly<Record<string, (hosts: string, directory: string
   vivarium: (hosts) => ours(connect, hosts),
 
   beside: async (hosts, checkout) => {
-    const other = (await import(pathToFileURL(join(checkout, "net/client.ts")).href)) as { connect: typeof connect };
+    const other = (await import(pathToFileURL(join(checkout, "net/connect.ts")).href)) as { connect: typeof connect };
     return ours(other.connect, hosts);
   },
 

@@ -6,7 +6,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { whole } from "../../cli/options/integer.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { Ensemble, type EnsembleOptions } from "../../test/interop/support/ensemble.ts";
 import { until } from "../../test/support/until.ts";
 import type { ServerKind } from "../../test/interop/support/servers.ts";

@@ -1,6 +1,6 @@
 /** A process that reads one small node at a time. It answers each message with the longest wait since the last one. */
 import { setTimeout as delay } from "node:timers/promises";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 
 export interface Waits {
   readonly longest: number;

@@ -4,7 +4,7 @@ import http from "node:http";
 import net from "node:net";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { request, ThinClient } from "./thin-client.ts";
 
 export interface Site {

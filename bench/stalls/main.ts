@@ -8,7 +8,7 @@ import fs from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { InvalidArgumentError, Option } from "commander";
 import { whole } from "../../cli/options/integer.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { Ensemble } from "../../test/interop/support/ensemble.ts";
 import { classPathWith, type ServerKind } from "../../test/interop/support/servers.ts";

@@ -1,5 +1,5 @@
 /** The progress of a transfer, on standard error: every second on a terminal, and otherwise every ten seconds. */
-import { sizeText } from "../../net/volume-size.ts";
+import { sizeText } from "../../net/directories/volume-size.ts";
 
 export interface Progress {
   /** Undefined until the transfer has begun. */

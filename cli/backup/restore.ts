@@ -6,7 +6,7 @@ import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { BackupFile } from "../../net/backup/file.ts";
 import { encodeImage } from "../../net/backup/image.ts";
 import { OUTCOME_UNKNOWN } from "../../net/http/command.ts";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import { refuse } from "../data/arguments.ts";
 import { confirm } from "../data/confirm.ts";
 import { hex, say } from "../data/records.ts";

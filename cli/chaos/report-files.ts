@@ -4,8 +4,8 @@ import path from "node:path";
 import type { ChaosReport } from "../../real/chaos/report.ts";
 import { junitOf } from "../../real/chaos/report.ts";
 import { replace } from "../explore/directory.ts";
-import type { OutputKind } from "../../net/output-file.ts";
-import { mayReplace } from "../../net/output-file.ts";
+import type { OutputKind } from "../../net/system/output-file.ts";
+import { mayReplace } from "../../net/system/output-file.ts";
 import { junitReportOf } from "../options/output-kinds.ts";
 
 const JSON_REPORT: OutputKind = { name: "a report of chaos", head: /^\{\s+"tool": "vivarium chaos"/ };

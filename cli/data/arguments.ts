@@ -7,7 +7,7 @@ import type { ServeConfig } from "../../net/config/file.ts";
 import { configFromSettings, readConfigFile } from "../../net/config/file.ts";
 import { hasEpochs, historyOf } from "../../net/data/dry-runs.ts";
 import { kindOfFile } from "../../net/data/read-files.ts";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import { RECORD_BYTES_MAX } from "./inspect.ts";
 import { formatComplaint } from "../../core/base/printable.ts";
 

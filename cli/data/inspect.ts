@@ -5,12 +5,12 @@ import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { LogFile } from "../../core/storage/files.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
-import { checkSeedFinished } from "../../net/data-directory.ts";
+import { checkSeedFinished } from "../../net/directories/data-directory.ts";
 import { kindOfFile, readLog, readSnapshot } from "../../net/data/read-files.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
 import type { Outlook } from "../../net/data/dry-runs.ts";
 import { historyOf, predictStart } from "../../net/data/dry-runs.ts";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import type { DataRecord } from "./records.ts";
 import { hex, recordLine, outliveOutput, say, snapshotRecords, txnRecord } from "./records.ts";
 

@@ -13,7 +13,7 @@ import { pathOf, startConfig } from "../../net/data/read-only-host.ts";
 import type { SalvagePlan } from "../../net/data/dry-runs.ts";
 import { historyOf, planSalvage, predictStart, recoveryOf } from "../../net/data/dry-runs.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
-import { claimDirectory, releaseDirectory } from "../../net/directories.ts";
+import { claimDirectory, releaseDirectory } from "../../net/system/directories.ts";
 import { confirm } from "./confirm.ts";
 import { hex, recordLine, outliveOutput, say, txnRecord } from "./records.ts";
 

@@ -1,7 +1,7 @@
 /** `vivarium explore` runs a campaign: one simulation per seed, on all cores. `explore merge` joins their reports. */
 import type { Command } from "commander";
 import { Option } from "commander";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import { hasStandaloneFault } from "../../sim/explore/draw-standalone.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import { joinReports } from "../../sim/explore/join-reports.ts";

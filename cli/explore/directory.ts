@@ -2,12 +2,18 @@
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { claimDirectory, makeDirectories, prepareDirectory, REASONS, releaseDirectory } from "../../net/directories.ts";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import {
+  claimDirectory,
+  makeDirectories,
+  prepareDirectory,
+  REASONS,
+  releaseDirectory,
+} from "../../net/system/directories.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import type { CampaignReport } from "../../sim/explore/report.ts";
 import { readReport, ReportError } from "../../sim/explore/report.ts";
 import { writeJunit } from "../../sim/explore/format-campaign.ts";
-import { freeStem, whyProtected } from "../../net/output-file.ts";
+import { freeStem, whyProtected } from "../../net/system/output-file.ts";
 import { junitReportOf } from "../options/output-kinds.ts";
 import { keepCopy } from "../options/replaced.ts";
 import { SAVED_SCENARIO } from "../options/saved-scenario.ts";

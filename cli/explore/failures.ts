@@ -20,7 +20,7 @@ import { describeShrinking, shrinkInWorker } from "../shrink/run.ts";
 import { saveScenario } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
 import { HANG_SECONDS } from "./options.ts";
-import { freeStem } from "../../net/output-file.ts";
+import { freeStem } from "../../net/system/output-file.ts";
 import { RUN_PAGE } from "../options/output-kinds.ts";
 import { escapeControls, printable } from "../../core/base/printable.ts";
 

@@ -1,3 +1,3 @@
-import type { LogLevel } from "../../net/logger.ts";
+import type { LogLevel } from "../../net/logging/logger.ts";
 
 export const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];

@@ -1,5 +1,5 @@
 /** The reports and histories that commands write, and what distinguishes them from those of other programs. */
-import type { OutputKind } from "../../net/output-file.ts";
+import type { OutputKind } from "../../net/system/output-file.ts";
 
 export const RUN_PAGE: OutputKind = {
   name: "an HTML page that Vivarium wrote",

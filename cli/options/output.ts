@@ -1,9 +1,9 @@
 /** Checks and writes the files that flags such as `--save` name. */
 import fs from "node:fs";
 import path from "node:path";
-import type { OutputKind } from "../../net/output-file.ts";
-import { whyProtected } from "../../net/output-file.ts";
-import { makeDirectories } from "../../net/directories.ts";
+import type { OutputKind } from "../../net/system/output-file.ts";
+import { whyProtected } from "../../net/system/output-file.ts";
+import { makeDirectories } from "../../net/system/directories.ts";
 import { UsageError } from "./usage.ts";
 
 export interface Output {

@@ -1,5 +1,5 @@
 /** Which scenario files a command may replace. Users write the same format, so the whole text decides. */
-import type { OutputKind } from "../../net/output-file.ts";
+import type { OutputKind } from "../../net/system/output-file.ts";
 import { isAsWritten } from "../../sim/explore/failure-file.ts";
 
 export const SAVED_SCENARIO: OutputKind = {

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import type { MutantName } from "../../core/mutants.ts";
-import { decodeText } from "../../net/read-file.ts";
+import { decodeText } from "../../net/system/read-file.ts";
 import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";

@@ -1,5 +1,5 @@
 import { shellQuote } from "../../core/base/printable.ts";
-import { isWindows } from "../../net/platform.ts";
+import { isWindows } from "../../net/system/platform.ts";
 
 /** A command line that cannot be carried out. Exit code 2. */
 export class UsageError extends Error {

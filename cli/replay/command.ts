@@ -16,7 +16,7 @@ import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { formatCauses, formatImpactBlock, formatLine, formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
-import { StartError } from "../../net/start-error.ts";
+import { StartError } from "../../net/system/start-error.ts";
 import { argumentOrSeed } from "../options/seed.ts";
 import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
 import { UsageError } from "../options/usage.ts";

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import type { Command } from "commander";
 import { ZooKeeperError } from "../../core/client/errors.ts";
-import { open } from "../../net/client.ts";
+import { open } from "../../net/client/client.ts";
 import { readClientConfig, readClientLimits } from "../../net/config/client.ts";
 import { Repl } from "./repl.ts";
 import { markUndecoded, readScript } from "./script.ts";

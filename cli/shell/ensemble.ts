@@ -1,6 +1,6 @@
 /** The shell's commands about credentials, the ensemble's configuration, and versions (Java: org.apache.zookeeper.cli). */
 import { readFile } from "node:fs/promises";
-import { decodeText } from "../../net/read-file.ts";
+import { decodeText } from "../../net/system/read-file.ts";
 import { DONE, withStat } from "./types.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { dataJson, formatStat, statJson } from "./format.ts";

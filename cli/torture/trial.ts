@@ -8,7 +8,7 @@ import { importUserModule } from "../options/user-module.ts";
 import type { Adapter, Failure } from "../../torture/index.ts";
 import { MODES, timelineOfSeed, torture, VIVARIUM } from "../../torture/index.ts";
 import { draw, withTarget } from "../../torture/torture.ts";
-import { freeStem } from "../../net/output-file.ts";
+import { freeStem } from "../../net/system/output-file.ts";
 import { RUN_PAGE } from "../options/output-kinds.ts";
 
 export interface Trials {

@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { createInterface } from "node:readline";
-import { syncDirectory } from "../../net/directories.ts";
+import { syncDirectory } from "../../net/system/directories.ts";
 
 const HEAD = '{"type":"import-journal","version":1}';
 const { O_APPEND, O_CREAT, O_NOFOLLOW, O_WRONLY } = fs.constants;

@@ -17,7 +17,7 @@ import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { PreorderCursor } from "../../core/tree/preorder-cursor.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { configFromSettings } from "../config/file.ts";
-import { dataFiles } from "../data-directory.ts";
+import { dataFiles } from "../directories/data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";
 import type { Damage } from "../data/read-files.ts";
 import { compressionIn, originalName, readSnapshot } from "../data/read-files.ts";

@@ -9,10 +9,10 @@ import type { Zxid } from "../../core/base/zxid.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { baseNameOf, snapshotFileName } from "../../core/storage/files.ts";
 import type { ServeConfig } from "../config/file.ts";
-import { SEED_MARK } from "../data-directory.ts";
+import { SEED_MARK } from "../directories/data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";
 import { syncFile } from "../data/writing-host.ts";
-import { isSameDirectory, makeDirectories, syncDirectory } from "../directories.ts";
+import { isSameDirectory, makeDirectories, syncDirectory } from "../system/directories.ts";
 import type { Backup } from "./file.ts";
 import { encodeImage } from "./image.ts";
 

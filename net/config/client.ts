@@ -1,22 +1,22 @@
 /** Reads the shell's TLS, SASL and size settings from the same places as zkCli. Java: ZKClientConfig, ClientX509Util. */
 import { DEFAULT_CLIENT_CONFIG } from "../../core/client/config.ts";
 import { DigestService } from "../../core/protocol/digest-md5.ts";
-import type { ConnectOptions } from "../client.ts";
+import type { ConnectOptions } from "../client/client.ts";
 import { JAAS_KEY, Logins } from "../sasl/logins.ts";
-import { ExitCode, StartError } from "../start-error.ts";
+import { ExitCode, StartError } from "../system/start-error.ts";
 import { tlsContext } from "../tls/context.ts";
 import { namesakesIn } from "../tls/namesakes.ts";
 import { parseProperties } from "./properties.ts";
 import type { Property } from "./properties.ts";
-import { readTextFile } from "../read-file.ts";
+import { readTextFile } from "../system/read-file.ts";
 import { CLIENT_TLS, row, tlsRows } from "./rows.ts";
 import type { ConfigDraft } from "./rows.ts";
 import { systemProperties, withoutPrefix } from "./system-properties.ts";
 import type { Environment } from "./system-properties.ts";
 import { flag, integer } from "./values.ts";
-import { ON_SOCKET } from "../client-dialling.ts";
-import type { SocketObserver } from "../client-dialling.ts";
-import type { ClientTlsOptions } from "../client-tls.ts";
+import { ON_SOCKET } from "../client/dialling.ts";
+import type { SocketObserver } from "../client/dialling.ts";
+import type { ClientTlsOptions } from "../client/tls.ts";
 import type { TlsSettings } from "../tls/settings.ts";
 
 type Lookup<T> = (key: string) => T;

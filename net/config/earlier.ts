@@ -1,7 +1,7 @@
 /** The configurations that reconfigurations have replaced. Only they have the line of a member that is not listed now. */
 import fs from "node:fs";
 import path from "node:path";
-import { readTextFile } from "../read-file.ts";
+import { readTextFile } from "../system/read-file.ts";
 
 export interface EarlierConfig {
   readonly file: string;

@@ -1,6 +1,6 @@
 /** Collects the errors and warnings about a server's configuration, so that one run reports all of them. */
 import { printable } from "../../core/base/printable.ts";
-import { ExitCode, StartError } from "../start-error.ts";
+import { ExitCode, StartError } from "../system/start-error.ts";
 
 export interface Finding {
   /**

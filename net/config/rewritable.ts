@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import fs from "node:fs";
 import path from "node:path";
-import { isWritableDirectory } from "../directories.ts";
+import { isWritableDirectory } from "../system/directories.ts";
 
 const RISK = "so a restart would bring back the members from before a reconfig, which can cost the quorum";
 

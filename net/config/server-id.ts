@@ -1,8 +1,8 @@
 /** The file `myid`. */
 import fs from "node:fs";
 import path from "node:path";
-import { decodeText } from "../read-file.ts";
-import { ExitCode, StartError } from "../start-error.ts";
+import { decodeText } from "../system/read-file.ts";
+import { ExitCode, StartError } from "../system/start-error.ts";
 
 /**
  * Undefined when there is none, or it is negative: -1 is Apache's value for no id, and its

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import type { Findings } from "../config/findings.ts";
-import { readTextFile } from "../read-file.ts";
+import { readTextFile } from "../system/read-file.ts";
 import { withoutPrefix } from "../config/system-properties.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { Mounts, ownFileSystem } from "./mounts.ts";

@@ -2,7 +2,7 @@
 import type { Findings } from "../config/findings.ts";
 import { parseProperties } from "../config/properties.ts";
 import type { Property } from "../config/properties.ts";
-import { readTextFile } from "../read-file.ts";
+import { readTextFile } from "../system/read-file.ts";
 import { isFileKey, systemProperties, withoutPrefix } from "../config/system-properties.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { chooseImage } from "./image.ts";

@@ -1,8 +1,8 @@
 /** The user of the image's server, and its access to the volumes. */
 import fs from "node:fs";
 import path from "node:path";
-import { isWritableDirectory, REASONS } from "../directories.ts";
-import { ExitCode, StartError } from "../start-error.ts";
+import { isWritableDirectory, REASONS } from "../system/directories.ts";
+import { ExitCode, StartError } from "../system/start-error.ts";
 
 /** The id of the user and of the group, as in the official image. */
 export const SERVER_USER = 1000;

@@ -2,7 +2,7 @@
 import { readdir, stat } from "node:fs/promises";
 import path from "node:path";
 import { KEPT_PREFIX } from "../../core/storage/kept-files.ts";
-import { backgroundGauge } from "../background-gauge.ts";
+import { backgroundGauge } from "../system/background-gauge.ts";
 import { inTurn } from "../host/in-turn.ts";
 
 /** Beside `version-2`. No purge removes these. */

@@ -14,7 +14,7 @@ import { DiskRunner } from "../../core/storage/disk-runner.ts";
 import type { DataConfig } from "./config.ts";
 import { diskError } from "../host/disk-calls.ts";
 import { drawHashKey } from "../host/hash-key.ts";
-import { BootMarker } from "../power-loss.ts";
+import { BootMarker } from "./power-loss.ts";
 import type { Changes } from "./pretended-files.ts";
 import { noChanges, PretendedFiles } from "./pretended-files.ts";
 import { useNativeChecksums } from "../host/checksums.ts";

@@ -8,8 +8,8 @@ import type { DiskOp, DiskOutcome } from "../../core/actor.ts";
 import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { DataConfig } from "./config.ts";
-import { makeDirectories, syncDirectory } from "../directories.ts";
-import { flagsForSync } from "../platform.ts";
+import { makeDirectories, syncDirectory } from "../system/directories.ts";
+import { flagsForSync } from "../system/platform.ts";
 import type { ReadOnlyOptions } from "./read-only-host.ts";
 import { outcomeOf, pathOf, runJobReadOnly } from "./read-only-host.ts";
 

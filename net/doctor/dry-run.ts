@@ -11,7 +11,7 @@ import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
 import type { Findings } from "../config/findings.ts";
 import { runReadOnly, startConfig } from "../data/read-only-host.ts";
-import { isLocked } from "../directories.ts";
+import { isLocked } from "../system/directories.ts";
 
 const LEAVE_RUNNING =
   ". But a server is running on this directory, and its memory may have the only copy of the data. Before you stop " +

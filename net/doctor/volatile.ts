@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { nearestExisting } from "../volume-size.ts";
+import { nearestExisting } from "../directories/volume-size.ts";
 
 /** The types of tmpfs and ramfs in Linux's statfs. */
 const IN_MEMORY = [0x0102_1994, 0x8584_58f6];

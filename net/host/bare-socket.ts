@@ -8,7 +8,7 @@
  */
 import fs from "node:fs";
 import net from "node:net";
-import { isWindows } from "../platform.ts";
+import { isWindows } from "../system/platform.ts";
 import { TLS_METHODS, readDirectly } from "./bare-tls.ts";
 
 /** The members of Node's TCPWrap that are used. Numeric results are 0, or a negative error. */

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
 import type { DiskError, FileEntry } from "../../core/actor.ts";
-import { flagsForSync, isWindows, lacksDirectorySync } from "../platform.ts";
+import { flagsForSync, isWindows, lacksDirectorySync } from "../system/platform.ts";
 import { inTurn } from "./in-turn.ts";
 
 type Failure = NodeJS.ErrnoException | undefined;

@@ -19,7 +19,7 @@ import type { DirectoryName, DiskOp, DiskOutcome, FileEntry, FileName } from "..
 import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
 import { DATA_ROOT } from "../../core/storage/listing.ts";
-import { isWindows } from "../platform.ts";
+import { isWindows } from "../system/platform.ts";
 import {
   closeFile,
   diskError,

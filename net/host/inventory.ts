@@ -9,7 +9,7 @@ import { EPOCH_FILES } from "../../core/storage/epochs.ts";
 import { fileIn, LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, snapshotsIn } from "../../core/storage/files.ts";
 import { entriesFor } from "../../core/storage/lost-files/assessment.ts";
 import { FileLedger, isHistoryFile, isRecorded } from "../../core/storage/lost-files/ledger.ts";
-import { LOCK_FILE } from "../directories.ts";
+import { LOCK_FILE } from "../system/directories.ts";
 import { makeDirectoriesLater, unlessGone } from "./disk-calls.ts";
 import type { FileStat } from "./file-identity.ts";
 import { FileIdentities, isUntouched } from "./file-identity.ts";

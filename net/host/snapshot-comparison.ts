@@ -9,7 +9,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { flagsForSync } from "../platform.ts";
+import { flagsForSync } from "../system/platform.ts";
 import { syncDirectoryLater } from "./disk-calls.ts";
 import type { FileStat } from "./file-identity.ts";
 import { inTurn } from "./in-turn.ts";

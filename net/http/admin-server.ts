@@ -1,7 +1,7 @@
 /** Routes the requests of the AdminServer. Java: JettyAdminServer. */
 import { AuthProviders } from "../../core/auth/providers.ts";
 import type { AdminSettings } from "../config/monitoring-keys.ts";
-import type { Instance } from "../instance.ts";
+import type { Instance } from "../server/instance.ts";
 import { auditCommand } from "./audit.ts";
 import { backupCommands } from "./backup-commands.ts";
 import { identifyCaller } from "./caller.ts";

@@ -4,7 +4,7 @@ import { mergeIds } from "../../core/auth/providers.ts";
 import type { AuthProviders } from "../../core/auth/providers.ts";
 import type { Id } from "../../core/protocol/data.ts";
 import { addressOf } from "../host/tcp.ts";
-import type { Instance } from "../instance.ts";
+import type { Instance } from "../server/instance.ts";
 import { adminSubject } from "./admin-identity.ts";
 
 export interface Caller {

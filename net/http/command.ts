@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import type { ServerStatus } from "../../core/server/monitoring/monitor.ts";
-import type { Instance } from "../instance.ts";
+import type { Instance } from "../server/instance.ts";
 import type { Caller } from "./caller.ts";
 
 export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";

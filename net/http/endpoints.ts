@@ -3,8 +3,8 @@ import type { MetricsSettings } from "../config/metrics-keys.ts";
 import type { AdminSettings } from "../config/monitoring-keys.ts";
 import type { TlsPrefix, TlsSettings } from "../tls/settings.ts";
 import { bindAddress } from "../host/bind-address.ts";
-import type { Instance } from "../instance.ts";
-import { BIND_PAUSE_MS, TRANSIENT } from "../server-listeners.ts";
+import type { Instance } from "../server/instance.ts";
+import { BIND_PAUSE_MS, TRANSIENT } from "../server/listeners.ts";
 import type { Handler, HttpListener, HttpOptions } from "./listener.ts";
 
 /** Each is undefined while it is not bound. */

@@ -4,7 +4,7 @@ import { AuthProviders } from "../../core/auth/providers.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
-import type { Instance } from "../instance.ts";
+import type { Instance } from "../server/instance.ts";
 
 const CHECK_MS = 1000;
 

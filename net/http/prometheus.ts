@@ -7,7 +7,7 @@ import type { Summary } from "../../core/pipeline/summary.ts";
 import { METRICS, samplesOf } from "../../core/server/monitoring/metrics.ts";
 import type { MetricsSettings } from "../config/metrics-keys.ts";
 import { monotonicNow } from "../host/host.ts";
-import type { Instance } from "../instance.ts";
+import type { Instance } from "../server/instance.ts";
 import { reply } from "./listener.ts";
 import type { Handler } from "./listener.ts";
 

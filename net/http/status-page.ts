@@ -4,7 +4,7 @@ import { counterOf, epochOf, formatZxid } from "../../core/base/zxid.ts";
 import { monitorValues } from "../../core/server/monitoring/metrics.ts";
 import type { AdminSettings } from "../config/monitoring-keys.ts";
 import { monotonicNow } from "../host/host.ts";
-import { packageFile } from "../package-files.ts";
+import { packageFile } from "../system/package-files.ts";
 import type { Call, Command, Fields } from "./command.ts";
 import { always } from "./command.ts";
 

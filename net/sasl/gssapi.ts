@@ -3,7 +3,7 @@
  * library's, and every call blocks. The package `kerberos` cannot be used: its server side lacks the wrap and unwrap that SASL needs.
  */
 import type * as Koffi from "koffi";
-import { requirePackage } from "../package-files.ts";
+import { requirePackage } from "../system/package-files.ts";
 
 /** An opaque pointer in a cell that C can write to. */
 type Handle = [unknown];

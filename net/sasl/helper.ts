@@ -6,8 +6,8 @@ import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
 import { EMPTY_TOKEN, STEP_PENDING } from "../../core/protocol/sasl.ts";
-import { standardErrorQueue } from "../log-output.ts";
-import { packageFile } from "../package-files.ts";
+import { standardErrorQueue } from "../logging/log-output.ts";
+import { packageFile } from "../system/package-files.ts";
 import type { GssExchange, GssResult, GssRole } from "./gssapi-exchanges.ts";
 
 export interface HelperRequest {

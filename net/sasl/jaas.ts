@@ -1,5 +1,5 @@
 /** Parses JAAS files: `Section { login.Module flag key="value" …; };`. Java: sun.security.provider.ConfigFile. */
-import { ExitCode, StartError } from "../start-error.ts";
+import { ExitCode, StartError } from "../system/start-error.ts";
 
 export interface LoginModule {
   readonly name: string;

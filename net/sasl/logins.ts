@@ -1,9 +1,9 @@
 /** Turns the sections of a JAAS file into SASL mechanisms. Passwords stay inside the returned closures. Java: Login. */
 import { acceptDigest, initiateDigest } from "../../core/protocol/digest-md5.ts";
 import type { SaslAcceptor, SaslInitiator } from "../../core/protocol/sasl.ts";
-import { readTextFile } from "../read-file.ts";
-import { homeDirectory } from "../home-directory.ts";
-import { ExitCode, StartError } from "../start-error.ts";
+import { readTextFile } from "../system/read-file.ts";
+import { homeDirectory } from "../system/home-directory.ts";
+import { ExitCode, StartError } from "../system/start-error.ts";
 import { DIGEST_TOOLS } from "./digest-tools.ts";
 import { checkKeyTab } from "./gssapi-exchanges.ts";
 import { parseJaas } from "./jaas.ts";

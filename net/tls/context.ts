@@ -8,7 +8,7 @@ import tls from "node:tls";
 import type { Facts } from "../../core/actor.ts";
 import type { CertificateExpiry } from "../../core/config.ts";
 import type { TlsListener } from "../host/tcp.ts";
-import { ExitCode, StartError } from "../start-error.ts";
+import { ExitCode, StartError } from "../system/start-error.ts";
 import { expiriesOf } from "./expiry.ts";
 import { matchesClient } from "./host-names.ts";
 import { namesakesIn } from "./namesakes.ts";

@@ -1,7 +1,7 @@
 /** Password-based decryption of the parts of a PKCS #12 file. */
 import { createDecipheriv, pbkdf2Sync } from "node:crypto";
 import type * as Forge from "node-forge";
-import { requirePackage } from "../package-files.ts";
+import { requirePackage } from "../system/package-files.ts";
 import { child, children, objectIdentifier, octets, Tag, tagOf } from "./der.ts";
 import type { Element } from "./der.ts";
 

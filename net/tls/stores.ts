@@ -5,8 +5,8 @@
 import { X509Certificate } from "node:crypto";
 import type { KeyObject } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
-import { readSmallFile } from "../read-file.ts";
-import { ExitCode, StartError } from "../start-error.ts";
+import { readSmallFile } from "../system/read-file.ts";
+import { ExitCode, StartError } from "../system/start-error.ts";
 import { decryptJksKey, isJks, readJks } from "./jks.ts";
 import { readPkcs12Certificates, readPkcs12Identity } from "./pkcs12.ts";
 import type { Pkcs12Refusal } from "./pkcs12.ts";

@@ -2,8 +2,8 @@
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { listenHttp, reply } from "../../net/http/listener.ts";
-import { createLogger, loggingFacts } from "../../net/logger.ts";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { createLogger, loggingFacts } from "../../net/logging/logger.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import { parseJson } from "../../sim/base/json.ts";
 import { plain } from "../../sim/base/schema.ts";
 

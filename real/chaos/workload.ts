@@ -1,7 +1,7 @@
 /** The commands and server settings of a chaos run. Unlike the schedule, they are not saved with a failure. */
 import { Findings } from "../../net/config/findings.ts";
 import { inspectConfig } from "../../net/config/file.ts";
-import { readTextFile } from "../../net/read-file.ts";
+import { readTextFile } from "../../net/system/read-file.ts";
 import { Refusal } from "./refusal.ts";
 import type { Settings } from "./schedule.ts";
 

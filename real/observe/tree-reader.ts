@@ -5,7 +5,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { isFinal, isZooKeeperError } from "../../core/client/index.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
-import { open } from "../../net/client.ts";
+import { open } from "../../net/client/client.ts";
 import type { ReadRequest, Seen, SeenNode, ViewSetup } from "./tree-view.ts";
 
 const SYSTEM_PATH = "/zookeeper";

@@ -6,7 +6,7 @@ import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";

@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import type { Server } from "node:net";
 import { connect, createServer } from "node:net";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 
 /** Below the ephemeral range, where an outgoing connection could take a server's port while it is down. */
 const PORT_FIRST = 20_000;

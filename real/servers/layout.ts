@@ -1,10 +1,10 @@
 /** Lays out a local ensemble: a directory, a zoo.cfg, an id and three loopback ports for each server. */
 import fs from "node:fs";
 import path from "node:path";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import { freePort, isFree } from "./free-port.ts";
-import type { OutputKind } from "../../net/output-file.ts";
-import { whyProtected } from "../../net/output-file.ts";
+import type { OutputKind } from "../../net/system/output-file.ts";
+import { whyProtected } from "../../net/system/output-file.ts";
 
 export interface LocalServer {
   readonly id: number;

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
 import fs from "node:fs";
 import type { Duplex } from "node:stream";
-import { isWindows } from "../../net/platform.ts";
+import { isWindows } from "../../net/system/platform.ts";
 import type { LocalServer } from "./layout.ts";
 import type { Report } from "./supervision.ts";
 import { isReport, STOP_MS, STOP_REQUEST } from "./supervision.ts";

@@ -2,13 +2,13 @@
 import v8 from "node:v8";
 import type { Facts } from "../../core/actor.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
-import { withFullDiskAdvice } from "../../net/free-space.ts";
-import { neverWaitForTerminal } from "../../net/log-output.ts";
-import { createLogger, loggingFacts, standardOutput } from "../../net/logger.ts";
-import type { Logger, LogLevel } from "../../net/logger.ts";
+import { withFullDiskAdvice } from "../../net/data/free-space.ts";
+import { neverWaitForTerminal } from "../../net/logging/log-output.ts";
+import { createLogger, loggingFacts, standardOutput } from "../../net/logging/logger.ts";
+import type { Logger, LogLevel } from "../../net/logging/logger.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import { HAS_TERMINAL, isEcho } from "./signals.ts";
 import { report, stopWithParent } from "./supervision.ts";
 import { escapeLine, formatComplaint } from "../../core/base/printable.ts";

@@ -7,7 +7,7 @@
 import "../../core/server/peer/peer.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readConfigFile } from "../../net/config/file.ts";
-import type { LogLevel } from "../../net/logger.ts";
+import type { LogLevel } from "../../net/logging/logger.ts";
 import { observerOf } from "../../sim/faults/fact-listener.ts";
 import { HostFacts, observersOf } from "../../sim/world/host/observer.ts";
 import { serve } from "./serve.ts";

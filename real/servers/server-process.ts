@@ -1,7 +1,7 @@
 /** The parent's handle on one process of server-main.ts, which loads its modules and then waits to be started. */
 import type { Duplex } from "node:stream";
 import { createInterface } from "node:readline";
-import type { LogLevel } from "../../net/logger.ts";
+import type { LogLevel } from "../../net/logging/logger.ts";
 import type { Report } from "./supervision.ts";
 import type { LocalServer } from "./layout.ts";
 import type { ProcessEnd } from "./member.ts";

@@ -1,7 +1,7 @@
 /** Detects signals to ignore (SIGHUP without a terminal, and a duplicated Ctrl-C), and a platform without signals. */
 import { isatty } from "node:tty";
-import { isWindows } from "../../net/platform.ts";
-import { ExitCode, StartError } from "../../net/start-error.ts";
+import { isWindows } from "../../net/system/platform.ts";
+import { ExitCode, StartError } from "../../net/system/start-error.ts";
 
 /** Faults pause and stop real servers with signals. Throws {@link StartError} where there are none. */
 export function requireSignals(): void {

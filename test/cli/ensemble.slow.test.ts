@@ -8,7 +8,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { freePort, isFree } from "../../real/servers/free-port.ts";
 import { connectString, layOut } from "../../real/servers/layout.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { Process } from "../interop/support/processes.ts";
 import { until } from "../support/until.ts";
 import { COMMAND } from "../support/project.ts";

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { HISTORY, junitReportOf, RUN_PAGE } from "../../cli/options/output-kinds.ts";
 import { SAVED_SCENARIO } from "../../cli/options/saved-scenario.ts";
 import { SUBCOMMANDS } from "../../cli/subcommands.ts";
-import { mayReplace } from "../../net/output-file.ts";
+import { mayReplace } from "../../net/system/output-file.ts";
 import { SCENARIOS } from "../../scenarios/catalogue.ts";
 import { drawScenario, writeScenario } from "../../sim/index.ts";
 import { unrolled } from "../../sim/scenario/unroll.ts";

@@ -4,7 +4,7 @@ import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import fs from "node:fs";
 import net from "node:net";
 import { expect, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { COMMAND } from "../support/project.ts";
 import { listen } from "../net/loopback.ts";
 import { ADMIN, Site } from "../net/site.ts";

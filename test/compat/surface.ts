@@ -15,7 +15,7 @@ import { backupCommands } from "../../net/http/backup-commands.ts";
 import { COMMANDS } from "../../net/http/commands.ts";
 import { STATUS_COMMAND } from "../../net/http/status-page.ts";
 import { TOP_COMMAND } from "../../net/http/top-command.ts";
-import { ExitCode } from "../../net/start-error.ts";
+import { ExitCode } from "../../net/system/start-error.ts";
 import { CATEGORIES } from "../../real/chaos/faults.ts";
 import { findScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
 import { FORMER_NAMES } from "../../scenarios/former-names.ts";

@@ -74,7 +74,7 @@ const TESTS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   },
   "CVE-2026-84501": {
     "test/core/server/advisories.test.ts": ["the name in a failed ensemble login is not logged"],
-    "test/net/logger.test.ts": ["a client's text cannot start a new log line"],
+    "test/net/logging/logger.test.ts": ["a client's text cannot start a new log line"],
   },
   "CVE-2026-84439": {
     "test/net/http/monitoring.slow.test.ts": ["a user name cannot forge one"],

@@ -1,6 +1,6 @@
 /** `vivarium backup` against Apache 3.9's AdminServer, and backups that move between the two kinds of server. */
 import { expect, onTestFinished, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { ADMIN, Site } from "../net/site.ts";
 import { COMMAND } from "../support/project.ts";
 import { expectLasting, expectLastingAtSites, expectLastingInEnsemble } from "../support/restarts.ts";

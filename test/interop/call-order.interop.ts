@@ -1,6 +1,6 @@
 /** The order of one client's overlapping writes, while the leaders of three real servers are killed. */
 import { expect, onTestFinished, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { fullOnly, sized } from "../support/size.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 

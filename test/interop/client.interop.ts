@@ -1,7 +1,7 @@
 /** Our client against Apache 3.8, whose watches and errors differ from those of 3.9 and of our server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { WatchEvent, ZooKeeper } from "../../core/client/index.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { LossyProxy } from "../support/lossy-proxy.ts";
 import { startServer } from "./support/servers.ts";
 import type { RunningServer } from "./support/servers.ts";

@@ -3,7 +3,7 @@
  * killed. Set ROUNDS=1000 for a long run.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import {
   Counter,

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { Mutex, ReadWriteLock } from "../../recipes/index.ts";
 import { childrenCount } from "../recipes/server.ts";
 import { ServerFixture } from "./support/fixture.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { eventually, QUORUM_SASL, SASL_PROVIDER, Site, threeSites } from "../net/site.ts";
 import { startKdc } from "./support/kdc.ts";
 import { fourLetterWord, freePort, Process, temporaryDirectory } from "./support/processes.ts";

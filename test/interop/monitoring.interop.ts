@@ -1,7 +1,7 @@
 /** Debian's Prometheus scrapes our servers, and our AdminServer is compared with Apache's. */
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { COMMANDS } from "../../net/http/commands.ts";
 import { ADMIN, eventually, PROMETHEUS, Site, startThree } from "../net/site.ts";
 import { freePort, Process } from "./support/processes.ts";

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import { createServer } from "node:net";
 import path from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { COMMAND } from "../support/project.ts";
 import { until } from "../support/until.ts";
 import type { Backup } from "./support/deployment.ts";

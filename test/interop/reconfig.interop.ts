@@ -1,7 +1,7 @@
 /** Adds and removes members while an ensemble serves, with Apache ZooKeeper 3.9 as leader, follower and joining member. */
 import { afterEach, expect, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/index.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { Load } from "../campaigns/chaos/load.ts";
 import { Ensemble, type Member, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";

@@ -4,7 +4,7 @@ import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { addAdminServers } from "./support/admin.ts";
 import type { EnsembleOptions, Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";

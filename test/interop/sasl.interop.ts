@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { eventually, JAAS, QUORUM_SASL, SASL_PROVIDER, shell, Site, threeSites } from "../net/site.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { startKdc } from "./support/kdc.ts";

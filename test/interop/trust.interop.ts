@@ -8,7 +8,7 @@ import tls from "node:tls";
 import { expect, test } from "vitest";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
-import { StartError } from "../../net/start-error.ts";
+import { StartError } from "../../net/system/start-error.ts";
 import { adminSubject } from "../../net/http/admin-identity.ts";
 import { contextSource, listening } from "../../net/tls/context.ts";
 import { temporaryDirectory } from "./support/processes.ts";

@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { testWith } from "../support/features.ts";
 import { eventually, Site, startAll } from "./site.ts";
 

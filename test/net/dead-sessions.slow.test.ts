@@ -1,6 +1,6 @@
 /** On real sockets, a client is disconnected although its server could go on sending in a session that may have expired. */
 import { expect, onTestFinished, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { until } from "../support/until.ts";
 import { modeOf } from "../../real/servers/four-letter-word.ts";
 import type { Members } from "./proxied-members.ts";

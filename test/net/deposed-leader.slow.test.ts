@@ -1,6 +1,6 @@
 /** On real sockets, a leader that does not know of its successor answers no sync, and refuses no live session. */
 import { expect, onTestFinished, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { until } from "../support/until.ts";
 import { startMembers } from "./proxied-members.ts";
 import { leaderFirst } from "./site.ts";

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { startServer } from "../../net/server.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { has } from "../support/features.ts";

@@ -13,7 +13,7 @@ import { Prng } from "../../core/base/prng.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { testWith } from "../support/features.ts";
 import { Inbox } from "../support/inbox.ts";

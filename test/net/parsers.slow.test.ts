@@ -15,7 +15,7 @@ import { parseConfig } from "../../net/config/file.ts";
 import { DIGEST_TOOLS } from "../../net/sasl/digest-tools.ts";
 import { parseJaas } from "../../net/sasl/jaas.ts";
 import { parseNameRules } from "../../net/sasl/principals.ts";
-import { StartError } from "../../net/start-error.ts";
+import { StartError } from "../../net/system/start-error.ts";
 import { decryptJksKey, readJks } from "../../net/tls/jks.ts";
 import { readPkcs12Certificates } from "../../net/tls/pkcs12.ts";
 import { mutate } from "../campaigns/fuzz/mutate.ts";

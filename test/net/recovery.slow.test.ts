@@ -1,11 +1,11 @@
 /** Real servers on damaged, cluttered and full disks. */
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { SEED_MARK } from "../../net/data-directory.ts";
+import { SEED_MARK } from "../../net/directories/data-directory.ts";
 import { has } from "../support/features.ts";
 import { runVivarium } from "../support/launch.ts";
 import { leaderFirst, Site, startThree } from "./site.ts";
-import { BOOT_FILE } from "../../net/boot.ts";
+import { BOOT_FILE } from "../../net/system/boot.ts";
 
 const MiB = 2 ** 20;
 

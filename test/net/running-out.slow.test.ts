@@ -4,7 +4,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { testWith } from "../support/features.ts";
 import { openFiles } from "../support/open-files.ts";

@@ -7,7 +7,7 @@ import tls from "node:tls";
 import { afterEach, expect, test, vi } from "vitest";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { Facts } from "../../core/actor.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { startServer, StartError } from "../../net/server.ts";
 import type { RunningServer, Settings } from "../../net/server.ts";
 import { has } from "../support/features.ts";

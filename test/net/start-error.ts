@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { StartError } from "../../net/start-error.ts";
+import { StartError } from "../../net/system/start-error.ts";
 
 /** The error with which `act` must refuse. */
 export function startErrorOf(act: () => unknown): StartError {

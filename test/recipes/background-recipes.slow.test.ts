@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Perms, READ_ACL_UNSAFE } from "../../core/client/index.ts";
 import type { ZooKeeper, ZooKeeperError } from "../../core/client/index.ts";
-import { open } from "../../net/client.ts";
+import { open } from "../../net/client/client.ts";
 import {
   GroupMember,
   LeaderLatch,

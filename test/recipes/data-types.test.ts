@@ -1,6 +1,6 @@
 /** The options `encoding` and `buffers`. */
 import { expect, expectTypeOf, test } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { GroupMember, Queue, Sessions, SharedValue, TreeCache } from "../../recipes/index.ts";
 import { TestServer } from "./server.ts";
 

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, ZooKeeperError } from "../../core/client/index.ts";
 import { Code } from "../../core/protocol/codes.ts";
-import { open } from "../../net/client.ts";
+import { open } from "../../net/client/client.ts";
 import { LeaderLatch, Sessions } from "../../recipes/index.ts";
 import { forAll } from "../../testing/fast-check.ts";
 import { simulate } from "../../testing/index.ts";

@@ -1,6 +1,6 @@
 /** The last step of a test of a restore or a seed: what the members serve must outlive the restart of each. */
 import { expect } from "vitest";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { leaderFirst } from "../net/site.ts";
 
 /** Leaves out ephemeral nodes, whose sessions may expire meanwhile. */

@@ -2,7 +2,7 @@
 import path from "node:path";
 import { expect } from "vitest";
 import { formatSession } from "../../core/base/ids.ts";
-import { connect } from "../../net/client.ts";
+import { connect } from "../../net/client/client.ts";
 import { runVivarium } from "./launch.ts";
 
 const NODES = 3000;

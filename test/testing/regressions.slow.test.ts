@@ -4,7 +4,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import * as fc from "fast-check";
 import { beforeAll, expect, test, vi } from "vitest";
-import { connect as connectOnNode } from "../../net/client.ts";
+import { connect as connectOnNode } from "../../net/client/client.ts";
 import { forAll } from "../../testing/fast-check.ts";
 import type { SimulationError, World } from "../../testing/index.ts";
 import { never, simulate } from "../../testing/index.ts";

@@ -4,7 +4,7 @@
  */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ZooKeeperError } from "../../core/client/errors.ts";
-import type { RequestMessage } from "../../net/client-hooks.ts";
+import type { RequestMessage } from "../../net/client/hooks.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { printable } from "../../sim/timeline/node-values.ts";
 import type { Call } from "../../sim/workload/history.ts";

@@ -5,7 +5,7 @@ import path from "node:path";
 import { inspect } from "node:util";
 import { deserialize, serialize } from "node:v8";
 import * as v from "valibot";
-import { decodeText } from "../../net/read-file.ts";
+import { decodeText } from "../../net/system/read-file.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { VERSION } from "../../real/version.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";

@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../../core/base/prng.ts";
 import { OPEN_ACL_UNSAFE, Perms, ZooKeeperError } from "../../../core/client/index.ts";
 import type { ZooKeeper } from "../../../core/client/index.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { type Ledger, WorkerLedger } from "./ledger.ts";
 
 export const HOME = "/chaos";

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { TOPICS } from "../../../core/base/manual.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { blocksOf } from "../../docs/blocks.ts";
 import { temporaryDirectory } from "../../interop/support/processes.ts";
 import { repositoryPath } from "../../interop/support/servers.ts";

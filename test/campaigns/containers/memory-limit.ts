@@ -1,6 +1,6 @@
 /** A tree grows in a container with a memory limit until the kernel kills the server. Runs under `runIsolated`. */
 import assert from "node:assert/strict";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { until } from "../../support/until.ts";
 import { createBridge, Host } from "../network/hosts.ts";
 import { Member } from "./compose.ts";

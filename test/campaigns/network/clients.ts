@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { findOrder, type Operation, zookeeper } from "../../../check/index.ts";
 import type { ZooKeeperInput, ZooKeeperOutput } from "../../../check/index.ts";
 import { isZooKeeperError, type ZooKeeper } from "../../../core/client/index.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { until } from "../../support/until.ts";
 
 const SESSIONS_PER_SERVER = 2;

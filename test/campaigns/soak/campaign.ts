@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { whole } from "../../../cli/options/integer.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
 import { issue, keyStoreOf } from "../../net/tls/issue.ts";
 import { until } from "../../support/until.ts";

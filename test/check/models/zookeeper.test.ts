@@ -8,7 +8,7 @@ import { TransactionError, ZooKeeperError } from "../../../core/client/index.ts"
 import type { CreateMode, WriteOperation, ZooKeeper } from "../../../core/client/index.ts";
 import type { NodeWrite, Operation, ZooKeeperInput, ZooKeeperOutput } from "../../../check/index.ts";
 import { findOrder, verifyOrder, zookeeper } from "../../../check/index.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { startServer } from "../../../net/server.ts";
 import { drawNodeOperation } from "../../campaigns/agreement/workloads.ts";
 

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { connect, startServer } from "../../../net/index.ts";
-import { BOOT_FILE } from "../../../net/power-loss.ts";
+import { BOOT_FILE } from "../../../net/data/power-loss.ts";
 import { runVivarium } from "../../support/launch.ts";
 import { COMMAND, ROOT } from "../../support/project.ts";
 

@@ -20,7 +20,7 @@ import type { DataTree } from "../../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../../../net/config/file.ts";
 import { readConfigFile } from "../../../net/config/file.ts";
 import { pathOf } from "../../../net/data/read-only-host.ts";
-import { BOOT_FILE, BootMarker } from "../../../net/power-loss.ts";
+import { BOOT_FILE, BootMarker } from "../../../net/data/power-loss.ts";
 import { SECTOR_BYTES, SURVIVALS } from "../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import type { Files } from "../../support/sim-storage.ts";

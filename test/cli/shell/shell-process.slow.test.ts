@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { shellQuote } from "../../../core/base/printable.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { startServer } from "../../../net/server.ts";
 import type { RunningServer } from "../../../net/server.ts";
 import { Process } from "../../interop/support/processes.ts";

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { complete } from "../../../cli/shell/complete.ts";
 import { Shell } from "../../../cli/shell/session.ts";
-import { open } from "../../../net/client.ts";
+import { open } from "../../../net/client/client.ts";
 import { TestServer } from "../../recipes/server.ts";
 
 const server = new TestServer();

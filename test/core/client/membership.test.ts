@@ -3,7 +3,7 @@ import net from "node:net";
 import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import { Membership } from "../../../core/client/membership.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { simulate } from "../../../testing/index.ts";
 import { warningsOf } from "../../support/warnings.ts";
 

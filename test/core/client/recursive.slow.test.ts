@@ -8,7 +8,7 @@ import {
   READ_ACL_UNSAFE,
 } from "../../../core/client/index.ts";
 import type { Acl, ZooKeeper } from "../../../core/client/index.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { simulate } from "../../../testing/index.ts";
 import { TestServer } from "../../recipes/server.ts";
 import { warningsOf } from "../../support/warnings.ts";

@@ -7,7 +7,7 @@ import path from "node:path";
 import { expect, onTestFinished } from "vitest";
 import type { ZooKeeper } from "../../../core/client/index.ts";
 import { ASK_WHY } from "../../../core/protocol/words.ts";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { blocksOf } from "../../docs/blocks.ts";
 import { sectionOf } from "../../docs/pages.ts";
 import { COMMAND } from "../../support/project.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { digestId } from "../../../core/auth/providers.ts";
 import { CONFIG_KEYS } from "../../../net/config/keys.ts";
 import { configFromSettings, parseConfig, readConfigFile } from "../../../net/config/file.ts";
-import { StartError } from "../../../net/start-error.ts";
+import { StartError } from "../../../net/system/start-error.ts";
 
 const MINIMAL = "dataDir=/d\nclientPort=2181\n";
 

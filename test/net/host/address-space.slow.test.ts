@@ -1,7 +1,7 @@
 /** V8 reserves gigabytes of address space for each WebAssembly memory. Under `ulimit -v`, the tree needs that room. */
 import fs from "node:fs";
 import { expect, onTestFinished } from "vitest";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
 import { Process } from "../../interop/support/processes.ts";
 import { testWith } from "../../support/features.ts";

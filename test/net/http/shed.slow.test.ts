@@ -1,7 +1,7 @@
 /** What Apache 3.10 adds to monitoring: `shed_connections`, and the counters of requests and TTL nodes. */
 import fs from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { connect } from "../../../net/client.ts";
+import { connect } from "../../../net/client/client.ts";
 import { ADMIN, eventually, leaderFirst, Site, startAll, threeSites } from "../site.ts";
 
 async function shed(site, body, headers = { authorization: "ip" }, command = "shed_connections") {

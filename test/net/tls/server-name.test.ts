@@ -6,7 +6,7 @@ import tls from "node:tls";
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { Addresses } from "../../../core/client/addresses.ts";
-import { clientDialling } from "../../../net/client-dialling.ts";
+import { clientDialling } from "../../../net/client/dialling.ts";
 import { quorumTls } from "../../../net/tls/quorum.ts";
 import { serverName } from "../../../net/tls/server-name.ts";
 import { certificate } from "../site.ts";

@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { connect as importedConnect } from "../../../net/client.ts";
+import { connect as importedConnect } from "../../../net/client/client.ts";
 import { Mutex } from "../../../recipes/index.ts";
 import type { Environment, World } from "../../../testing/index.ts";
 import { eventually, never, simulate } from "../../../testing/index.ts";

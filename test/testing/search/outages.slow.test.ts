@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import timers from "node:timers/promises";
 import { expect, test } from "vitest";
-import { open } from "../../../net/client.ts";
+import { open } from "../../../net/client/client.ts";
 import type { Environment, Main, SimulateOptions, World } from "../../../testing/index.ts";
 import { eventually, simulate } from "../../../testing/index.ts";
 import { fullOnly, sized } from "../../support/size.ts";

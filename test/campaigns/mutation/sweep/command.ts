@@ -32,7 +32,9 @@ export const TESTS = [
   "core",
   ...filesIn(path.join(ROOT, "test"), "properties", /(?<!transcripts)\.test\.ts$/),
   ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),
-  ...["", "-dialling", "-iterations", "-misuse.slow", "-reports", "-retry"].map((name) => `net/client${name}.test.ts`),
+  ...["client", "dialling", "iterations", "misuse.slow", "reports", "retry"].map(
+    (name) => `net/client/${name}.test.ts`,
+  ),
   ...["server", "http/monitoring.slow", "sasl/sasl.slow"].map((name) => `net/${name}.test.ts`),
   ...["data-types", "mutex", "mutex.slow", "names", "sessions", "signals", "tree-cache.slow"].map(
     (name) => `recipes/${name}.test.ts`,
