@@ -537,10 +537,15 @@ export const STORAGE_MUTANTS: readonly StorageMutant[] = STORAGE.map(({ name }) 
 export type Mutants = ReadonlySet<MutantName>;
 
 type CamelCase<Name> = Name extends `${infer Head}-${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Name;
-/** Behaviours of Apache's servers that only the testing kit turns on, so they have no public name. */
-const APACHE_FLAGS = { revalidateOvertakes: false, stallsCount: false };
+/** Behaviours of Apache's servers or of earlier releases. Only the testing kit turns them on, so they have no public name. */
+const KIT_FLAGS = {
+  revalidateOvertakes: false,
+  stallsCount: false,
+  quotaIgnoresPending: false,
+  growthIgnoresPending: false,
+};
 /** The planted bugs as core reads them: a flag for each name. */
-export type Bugs = Readonly<Record<CamelCase<MutantName> | keyof typeof APACHE_FLAGS, boolean>>;
+export type Bugs = Readonly<Record<CamelCase<MutantName> | keyof typeof KIT_FLAGS, boolean>>;
 
 const FLAGS = MUTANT_NAMES.map((name) => name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()));
 
@@ -565,7 +570,7 @@ export function bugsOf(mutants?: Mutants): Bugs {
 
 function flagsOf(mutants: Mutants): Bugs {
   const named = Object.fromEntries(MUTANT_NAMES.map((name, i) => [FLAGS[i], mutants.has(name)]));
-  return Object.freeze({ ...named, ...APACHE_FLAGS } as Bugs);
+  return Object.freeze({ ...named, ...KIT_FLAGS } as Bugs);
 }
 
 export const NO_BUGS: Bugs = flagsOf(new Set());

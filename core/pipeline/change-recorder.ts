@@ -38,6 +38,7 @@ export class ChangeRecorder {
     this.#zxid = zxid;
     this.#time = time;
     this.#session = session;
+    this.#pending.quotas?.begin(zxid);
   }
 
   create(fields: CreateFields, path: string, acl: readonly Acl[], parentBefore: ChangeRecord): SubTxn {
@@ -67,11 +68,12 @@ export class ChangeRecorder {
       const type = fields.type === OpCode.create2 ? OpCode.create2 : OpCode.create;
       txn = { type, path, data, acl, ephemeral, parentCVersion, digestPrefix: prefix };
     }
-    this.#put(path, owner, acl, prefix);
+    this.#put(path, owner, acl, prefix, data?.length ?? 0);
+    this.#pending.quotas?.onCreated(path, data);
     return txn;
   }
 
-  #put(path: string, owner: bigint, acl: readonly Acl[], prefix: number): void {
+  #put(path: string, owner: bigint, acl: readonly Acl[], prefix: number, dataLength: number): void {
     const zxid = this.#zxid;
     this.#pending.put({
       path,
@@ -87,6 +89,7 @@ export class ChangeRecorder {
       aversion: 0,
       owner,
       childCount: 0,
+      dataLength,
       acl,
       digestPrefix: prefix | 0,
       digest: 0,
@@ -105,6 +108,7 @@ export class ChangeRecorder {
     this.#pending.put(parent);
     const node = this.#pending.change(nodeBefore, zxid);
     node.exists = false;
+    this.#pending.quotas?.onDeleted(node.path, node.dataLength);
     this.#pending.put(node);
   }
 
@@ -134,6 +138,8 @@ export class ChangeRecorder {
 
   #change(before: ChangeRecord, version: number, data: Uint8Array | null): ChangeRecord {
     const node = this.#pending.change(before, this.#zxid);
+    this.#pending.quotas?.onDataChanged(node.path, data, node.dataLength);
+    node.dataLength = data?.length ?? 0;
     node.version = version;
     node.mzxid = this.#zxid;
     node.mtime = this.#time;

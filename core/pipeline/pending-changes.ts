@@ -1,6 +1,6 @@
 /**
  * The state of the nodes once all outstanding txns are applied. New writes are validated against it (Java:
- * ZooKeeperServer.outstandingChanges and outstandingChangesForPath). It also predicts the tree digest.
+ * ZooKeeperServer.outstandingChanges and outstandingChangesForPath). It also predicts the tree digest and the quotas.
  *
  * Invariant: `#records[#head..]` is in zxid order, and `#newest` maps each path in it to its last record there.
  */
@@ -13,6 +13,8 @@ import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { countsInDigest, nodeDigest } from "../tree/digest.ts";
+import { PendingQuotas } from "./pending-quotas.ts";
+import type { ServerState } from "./state.ts";
 import type { Totals } from "./stats.ts";
 import type { Audit } from "../verify.ts";
 
@@ -32,6 +34,7 @@ export interface ChangeRecord {
   aversion: number;
   owner: bigint;
   childCount: number;
+  dataLength: number;
   acl: readonly Acl[];
   /** This and {@link digest} are signed ints, which V8 stores without boxing. */
   digestPrefix: number;
@@ -58,14 +61,17 @@ export class PendingChanges {
   readonly #closing = new KeyedMap<bigint, Zxid>();
   /** The tree digest once everything pending is applied. */
   digest: AdHash;
+  /** Undefined unless hard quotas are enforced. */
+  quotas: PendingQuotas | undefined;
   readonly #totals: Totals;
   readonly #limits: Limits;
 
-  constructor(tree: DataTree, digestEnabled: boolean, totals: Totals, limits: Limits) {
+  constructor({ tree, config, stats, limits, bugs }: ServerState) {
     this.#limits = limits;
-    this.#totals = totals;
+    this.#totals = stats.totals;
     this.#tree = tree;
-    this.#digestEnabled = digestEnabled;
+    this.#digestEnabled = config.digestEnabled;
+    this.quotas = config.enforceQuota && !bugs.quotaIgnoresPending ? new PendingQuotas(tree) : undefined;
     this.digest = tree.treeDigest.copy();
   }
 
@@ -96,6 +102,7 @@ export class PendingChanges {
       aversion: tree.aversion(node),
       owner: tree.owner(node),
       childCount: tree.childCount(node),
+      dataLength: tree.dataLength(node),
       acl: tree.acl(node),
       digestPrefix: this.#digestEnabled ? tree.digestPrefixOf(node) | 0 : 0,
       digest: this.#digestEnabled ? tree.digestOf(node) | 0 : 0,
@@ -148,7 +155,7 @@ export class PendingChanges {
     return this.#records.length;
   }
 
-  /** Takes back everything put since `mark` (Java: PrepRequestProcessor.rollbackPendingChanges). */
+  /** Takes back everything put since `mark`, the start of this txn (Java: PrepRequestProcessor.rollbackPendingChanges). */
   rollback(mark: number, digest: AdHash): void {
     while (this.#records.length > mark) {
       const record = this.#records.pop()!;
@@ -161,6 +168,7 @@ export class PendingChanges {
       }
     }
     this.digest = digest.copy();
+    this.quotas?.rollback();
   }
 
   /** Everything up to `zxid` is in the tree now. */
@@ -175,6 +183,7 @@ export class PendingChanges {
       // Unlinks applied records, so that they can be collected and a rollback cannot return to them.
       record.previous = undefined;
     }
+    this.quotas?.applied(zxid);
     if (this.#closing.size > 0) this.#forgetClosed(zxid);
     if (this.#appliedSinceRenewal > this.#limits.pendingRenewalRecords) this.#renewIndex();
     if (this.#head === records.length) {
@@ -200,12 +209,15 @@ export class PendingChanges {
     if (skipped.size > 0) nodes = nodes.filter((node) => !skipped.has(node));
     if (nodes.length > 0) this.#closing.set(session, zxid);
     if (this.#digestEnabled) for (const node of nodes) this.digest.subtract(tree.digestOf(node));
+    if (this.quotas !== undefined)
+      for (const node of nodes) this.quotas.onDeleted(tree.path(node), tree.dataLength(node));
     const paths: string[] = [];
     for (const before of changed.values()) {
       if (!before.exists) continue;
       const record = this.change(before, zxid);
       record.exists = false;
       this.put(record);
+      this.quotas?.onDeleted(record.path, record.dataLength);
       paths.push(record.path);
     }
     return { nodes, paths };
@@ -247,12 +259,14 @@ export class PendingChanges {
     this.#newest.clear();
     this.#owned.clear();
     this.#closing.clear();
+    this.quotas &&= new PendingQuotas(this.#tree);
     this.digest = this.#tree.treeDigest.copy();
   }
 
   /** `lastZxid` is that of the last txn that was prepared. */
   verify(audit: Audit, lastZxid: Zxid): void {
     const applied = this.#tree.lastProcessedZxid;
+    this.quotas?.verify(audit, lastZxid);
     const records = this.#records.slice(this.#head);
     const newest = new Map(records.map((record) => [record.path, record]));
     for (const zxid of [...records.map((record) => record.zxid), ...this.#closing.values()])
@@ -294,6 +308,7 @@ function copyOf(base: ChangeRecord): ChangeRecord {
     aversion: base.aversion,
     owner: base.owner,
     childCount: base.childCount,
+    dataLength: base.dataLength,
     acl: base.acl,
     digestPrefix: base.digestPrefix,
     digest: base.digest,

@@ -18,7 +18,7 @@ import { nextZxid } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
 import { Reader } from "../jute/reader.ts";
 import { Writer } from "../jute/writer.ts";
-import { plantedWriteAccess } from "../planted/pipeline.ts";
+import { appliedLength, plantedWriteAccess } from "../planted/pipeline.ts";
 import { Code } from "../protocol/codes.ts";
 import type { RawAcl } from "../protocol/data.ts";
 import { Perms } from "../protocol/data.ts";
@@ -87,7 +87,7 @@ export class PrepareStage {
     this.#state = state;
     this.#next = next;
     this.#access = plantedWriteAccess(state) ?? new WriteAccess(state);
-    this.pending = new PendingChanges(state.tree, state.config.digestEnabled, state.stats.totals, state.limits);
+    this.pending = new PendingChanges(state);
     this.#changes = new ChangeRecorder(this.pending, state.config);
     this.lastZxid = state.tree.lastProcessedZxid;
   }
@@ -328,7 +328,7 @@ export class PrepareStage {
     const before = this.pending.get(path);
     if (before === undefined) return Code.NONODE;
     if (!this.#access.allows(before.acl, Perms.WRITE)) return Code.NOAUTH;
-    if (this.#state.config.enforceQuota && !this.#withinQuota(path, this.#growth(path, data), 0)) {
+    if (this.#state.config.enforceQuota && !this.#withinQuota(path, this.#growth(before, data), 0)) {
       return Code.QUOTAEXCEEDED;
     }
     if (version !== -1 && version !== before.version && !this.#state.bugs.versionNotChecked) return Code.BADVERSION;
@@ -375,15 +375,14 @@ export class PrepareStage {
     return ownerKindOf(ownerHigh(owner), ownerLow(owner), this.#changes.ownerOptions) === OwnerKind.session;
   }
 
-  #growth(path: string, data: Uint8Array | null): number {
-    const tree = this.#state.tree;
-    const node = tree.find(path);
-    return (data?.length ?? 0) - (node < 0 ? 0 : tree.dataLength(node));
+  #growth(before: ChangeRecord, data: Uint8Array | null): number {
+    const { bugs, tree } = this.#state;
+    return (data?.length ?? 0) - (bugs.growthIgnoresPending ? appliedLength(tree, before.path) : before.dataLength);
   }
 
   #withinQuota(path: string, bytes: number, count: number): boolean {
     const { config, tree, stats } = this.#state;
-    const excess = tree.quotaExcess(path, bytes, count);
+    const excess = (this.pending.quotas ?? tree).quotaExcess(path, bytes, count);
     if (excess === undefined) return true;
     const rejected = excess.hard && config.enforceQuota;
     stats.countIn(topPart(path), `quota_exceeded_${rejected ? "error" : "warning"}_per_namespace`);

@@ -70,3 +70,9 @@ export function plantedCatchUp({ tree, bugs }: ServerState): typeof catchUp | un
   return (watches, watcher, request, ...rest) =>
     catchUp(watches, watcher, { ...request, relativeZxid: tree.lastProcessedZxid }, ...rest);
 }
+
+/** For `growthIgnoresPending`. */
+export function appliedLength(tree: ServerState["tree"], path: string): number {
+  const node = tree.find(path);
+  return node < 0 ? 0 : tree.dataLength(node);
+}

@@ -22,7 +22,7 @@ import { isKnownOwner, OwnerKind, ownerHigh, ownerLow, ownerOf, ttlOf } from "./
 import { CONFIG_PATH, QUOTA_PATH, ZOOKEEPER_PATH } from "./paths.ts";
 import type { CursorRegistry, CursorSource } from "./preorder-cursor.ts";
 import { Quotas } from "./quotas.ts";
-import type { QuotaExcess } from "./quotas.ts";
+import type { QuotaExcess, QuotaLimits } from "./quotas.ts";
 import * as read from "./read-node.ts";
 import { type TreeOptions, TreeState } from "./tree-state.ts";
 
@@ -330,6 +330,15 @@ export class DataTree implements CursorSource {
   /** The quota that the change would exceed; deltas of 0 are not checked. */
   quotaExcess(path: string, bytesDelta: number, countDelta: number): QuotaExcess | undefined {
     return this.#quotas.excess(path, bytesDelta, countDelta);
+  }
+
+  /** By the path that has the quota. */
+  get quotaLimits(): ReadonlyMap<string, QuotaLimits> {
+    return this.#quotas.limits;
+  }
+
+  quotaUsage(prefix: string): At.Usage | undefined {
+    return this.#quotas.usageOf(prefix);
   }
 
   quotaTotals(): Map<string, number> {

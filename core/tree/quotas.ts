@@ -2,19 +2,22 @@
  * Quotas (Java: Quotas, StatsTrack, DataTree.updateQuotaStat, ZooKeeperServer.checkQuota). Usage is stored in nodes of
  * the tree, without txns and outside the digest. The deepest prefix with a limits node applies.
  */
-import { hashKey, hashText, hashTextPrefixes } from "../base/keyed-hash.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import { NO_NODE, type NodeRef, type Usage } from "./node-table.ts";
 import { QUOTA_PATH, topPart } from "./paths.ts";
+import { PrefixMap } from "./prefix-map.ts";
 import type { Audit } from "../verify.ts";
 
-const LIMITS = "/zookeeper_limits";
-const STATS = "/zookeeper_stats";
+export const LIMITS = "/zookeeper_limits";
+export const STATS = "/zookeeper_stats";
 const UNLIMITED = -1;
 const LIMIT_KEYS = ["countHardLimit", "byteHardLimit", "count", "bytes"];
 /** Every write under a quota parses its stats node, so one that a client makes longer keeps only the usage. */
 const STATS_BYTES_MAX = 256;
+
+/** The numbers of a limits node. */
+export type QuotaLimits = ReadonlyMap<string, number>;
 
 export interface QuotaHost {
   find(path: string): NodeRef;
@@ -29,10 +32,7 @@ export interface QuotaHost {
 export class Quotas {
   readonly #host: QuotaHost;
   /** Paths with a limits node, and its numbers. They are parsed once, because the text can have a megabyte. */
-  readonly #prefixes = new KeyedMap<string, ReadonlyMap<string, number>>();
-  /** How many of them have each hash. Looking up every prefix of a deep path as a string would take quadratic time. */
-  readonly #hashes = new Map<number, number>();
-  readonly #hashKey = hashKey();
+  #prefixes = new PrefixMap<QuotaLimits>();
 
   constructor(host: QuotaHost) {
     this.#host = host;
@@ -41,6 +41,10 @@ export class Quotas {
   /** No quota exists, so the tree need not report changes outside /zookeeper/quota. */
   get isEmpty(): boolean {
     return this.#prefixes.size === 0;
+  }
+
+  get limits(): ReadonlyMap<string, QuotaLimits> {
+    return this.#prefixes.entries;
   }
 
   /** After a create: a limits node registers its prefix, a stats node is filled in, then usage grows. */
@@ -56,13 +60,13 @@ export class Quotas {
 
   onDeleted(path: string, bytes: number): void {
     const limited = limitedPath(path, LIMITS);
-    if (limited !== undefined && this.#prefixes.delete(limited)) this.#countHash(limited, -1);
+    if (limited !== undefined) this.#prefixes.set(limited, undefined);
     this.#onUsageChanged(path, -bytes, -1);
   }
 
   onDataChanged(path: string, bytesDelta: number): void {
     const prefix = limitedPath(path, LIMITS) ?? limitedPath(path, STATS);
-    if (prefix !== undefined && this.#prefixes.has(prefix)) {
+    if (prefix !== undefined && this.limits.has(prefix)) {
       if (path.endsWith(LIMITS)) this.#register(prefix);
       else this.#shortenStats(prefix);
     }
@@ -70,7 +74,7 @@ export class Quotas {
   }
 
   #onUsageChanged(path: string, bytesDelta: number, countDelta: number): void {
-    const prefix = this.#prefixOf(path);
+    const prefix = this.#prefixes.longestPrefixOf(path)?.[0];
     if (prefix === undefined) return;
     const n = this.#host.find(QUOTA_PATH + prefix + STATS);
     if (n === NO_NODE) return;
@@ -80,28 +84,19 @@ export class Quotas {
     this.#host.replaceData(n, encodeUtf8(formatQuota(usage)));
   }
 
-  /** The limit that the change would exceed, hard limits first. */
-  excess(path: string, bytesDelta: number, countDelta: number): QuotaExcess | undefined {
-    const prefix = this.#prefixOf(path);
-    if (prefix === undefined) return undefined;
-    const limits = this.#prefixes.get(prefix)!;
-    const used = this.#usageOf(prefix);
-    if (used === undefined) return undefined;
-    for (const key of LIMIT_KEYS) {
-      const [kind, delta] = key.startsWith("count")
-        ? (["count", countDelta] as const)
-        : (["bytes", bytesDelta] as const);
-      const [limit, usage] = [valueOf(limits, key), valueOf(used, kind) + delta];
-      if (delta !== 0 && limit > UNLIMITED && usage > limit) return { prefix, kind, hard: key !== kind, usage, limit };
-    }
-    return undefined;
+  excess(path: string, bytes: number, count: number): QuotaExcess | undefined {
+    const quota = this.#prefixes.longestPrefixOf(path);
+    if (quota === undefined) return undefined;
+    const [prefix, limits] = quota;
+    const used = this.usageOf(prefix);
+    return used && excessOf(prefix, limits, used, { count, bytes });
   }
 
   /** Limits and usage by the first part of their paths, as `mntr` names them (Java: QuotaMetricsUtils). */
   totals(): Map<string, number> {
     const totals = new KeyedMap<string, number>();
-    for (const [prefix, limits] of this.#prefixes) {
-      const usage = this.#usageOf(prefix);
+    for (const [prefix, limits] of this.limits) {
+      const usage = this.usageOf(prefix);
       if (usage === undefined) continue;
       const add = (what: string, value: number): void => {
         const key = `${topPart(prefix)}_quota_${what}_per_namespace`;
@@ -109,16 +104,15 @@ export class Quotas {
       };
       add("count_limit", limitOf(limits, "countHardLimit", "count"));
       add("bytes_limit", limitOf(limits, "byteHardLimit", "bytes"));
-      add("count_usage", valueOf(usage, "count"));
-      add("bytes_usage", valueOf(usage, "bytes"));
+      add("count_usage", usage.count);
+      add("bytes_usage", usage.bytes);
     }
     return totals;
   }
 
   /** After a snapshot is loaded: registers every limits node and counts what is below its prefix. */
   setUp(): void {
-    this.#prefixes.clear();
-    this.#hashes.clear();
+    this.#prefixes = new PrefixMap();
     for (const path of this.#host.quotaPaths()) {
       const limited = limitedPath(path, LIMITS);
       if (limited === undefined) continue;
@@ -128,9 +122,8 @@ export class Quotas {
   }
 
   #register(prefix: string): void {
-    if (!this.#prefixes.has(prefix)) this.#countHash(prefix, 1);
     const n = this.#host.find(QUOTA_PATH + prefix + LIMITS);
-    this.#prefixes.set(prefix, parseQuota(n === NO_NODE ? null : this.#host.dataOf(n), LIMIT_KEYS));
+    this.#prefixes.set(prefix, parseLimits(n === NO_NODE ? null : this.#host.dataOf(n)));
     this.#shortenStats(prefix);
   }
 
@@ -141,16 +134,10 @@ export class Quotas {
     this.#host.replaceData(n, encodeUtf8(formatQuota(parseQuota(data, ["count", "bytes"]))));
   }
 
-  #countHash(prefix: string, change: number): void {
-    const hash = hashText(this.#hashKey, prefix);
-    const count = (this.#hashes.get(hash) ?? 0) + change;
-    if (count === 0) this.#hashes.delete(hash);
-    else this.#hashes.set(hash, count);
-  }
-
-  #usageOf(prefix: string): ReadonlyMap<string, number> | undefined {
+  /** What the stats node says, if there is one. */
+  usageOf(prefix: string): Usage | undefined {
     const n = this.#host.find(QUOTA_PATH + prefix + STATS);
-    return n === NO_NODE ? undefined : parseQuota(this.#host.dataOf(n));
+    return n === NO_NODE ? undefined : parseUsage(this.#host.dataOf(n));
   }
 
   #recount(prefix: string): void {
@@ -161,30 +148,13 @@ export class Quotas {
     this.#host.replaceData(stats, encodeUtf8(`count=${count},bytes=${bytes}`));
   }
 
-  #prefixOf(path: string): string | undefined {
-    if (this.#prefixes.size === 0) return undefined;
-    const ends: number[] = [];
-    for (let end = path.indexOf("/", 1); end > 0; end = path.indexOf("/", end + 1)) ends.push(end);
-    ends.push(path.length);
-    const hashes = hashTextPrefixes(this.#hashKey, path, ends);
-    for (let i = ends.length - 1; i >= 0; i--) {
-      if (!this.#hashes.has(hashes[i]!)) continue;
-      const prefix = path.slice(0, ends[i]);
-      if (this.#prefixes.has(prefix)) return prefix;
-    }
-    return undefined;
-  }
-
   verify(audit: Audit): void {
     const prefixes = this.#host.quotaPaths().flatMap((path) => limitedPath(path, LIMITS) ?? []);
-    audit.sameItems("the paths with a quota", this.#prefixes.keys(), prefixes);
-    const hashes = prefixes.map((prefix) => hashText(this.#hashKey, prefix));
-    audit.sameItems("the hashes of the paths with a quota", this.#hashes.keys(), hashes);
-    for (const [hash, count] of this.#hashes)
-      audit.equal("the number of quotas with one hash", count, hashes.filter((other) => other === hash).length);
+    audit.sameItems("the paths with a quota", this.limits.keys(), prefixes);
+    this.#prefixes.verify(audit);
     for (const prefix of prefixes) {
       const limits = parseQuota(this.#host.dataOf(this.#host.find(QUOTA_PATH + prefix + LIMITS)), LIMIT_KEYS);
-      audit.equal("the parsed limits of a quota", formatQuota(this.#prefixes.get(prefix)!), formatQuota(limits));
+      audit.equal("the parsed limits of a quota", formatQuota(this.limits.get(prefix)!), formatQuota(limits));
     }
   }
 }
@@ -198,6 +168,27 @@ export interface QuotaExcess {
   readonly limit: number;
 }
 
+/** The limit that the growth would exceed, hard limits first. */
+export function excessOf(prefix: string, limits: QuotaLimits, used: Usage, growth: Usage): QuotaExcess | undefined {
+  for (const key of LIMIT_KEYS) {
+    const kind = key.startsWith("count") ? "count" : "bytes";
+    const limit = valueOf(limits, key);
+    const usage = used[kind] + growth[kind];
+    if (growth[kind] !== 0 && limit > UNLIMITED && usage > limit)
+      return { prefix, kind, hard: key !== kind, usage, limit };
+  }
+  return undefined;
+}
+
+export function parseLimits(data: Uint8Array | null): QuotaLimits {
+  return parseQuota(data, LIMIT_KEYS);
+}
+
+export function parseUsage(data: Uint8Array | null): Usage {
+  const values = parseQuota(data, ["count", "bytes"]);
+  return { count: valueOf(values, "count"), bytes: valueOf(values, "bytes") };
+}
+
 /** A hard limit counts before a soft one. */
 function limitOf(limits: ReadonlyMap<string, number>, hard: string, soft: string): number {
   const limit = valueOf(limits, hard);
@@ -205,7 +196,7 @@ function limitOf(limits: ReadonlyMap<string, number>, hard: string, soft: string
 }
 
 /** The path whose quota node this is, or undefined. The root has no quota. */
-function limitedPath(path: string, ending: string): string | undefined {
+export function limitedPath(path: string, ending: string): string | undefined {
   if (!path.startsWith(QUOTA_PATH) || !path.endsWith(ending)) return undefined;
   const end = path.length - ending.length;
   return end > QUOTA_PATH.length && path.charAt(QUOTA_PATH.length) === "/"

@@ -53,8 +53,8 @@ export const GUARANTEES: readonly Guarantee[] = [
     limits: [
       {
         id: "quotas",
-        title: "Hard quotas",
-        text: "With `enforceQuota`, a quota does not count the writes in flight, or the earlier operations of the same `multi`. Such writes can exceed it, or get QUOTAEXCEEDED although an earlier one has made room. Do not use a quota as an exact counter.",
+        title: "Quotas that are nested or edited",
+        text: "A hard quota goes by the usage in its `zookeeper_stats` node, as on Apache. That number can be wrong if another quota is below it, if a client writes the node, or if the node is older than `zookeeper_limits`. Use the shell's `setquota` and `delquota`, which avoid all three.",
       },
     ],
   },

@@ -5,8 +5,15 @@
 import { encodeUtf8 } from "../../core/jute/utf8.ts";
 import { parseQuota } from "../../core/tree/quotas.ts";
 
-type Node = { readonly data: Uint8Array | null };
-type Tree = { readonly nodes: ReadonlyMap<string, Node> };
+export interface Node {
+  readonly data: Uint8Array | null;
+  readonly version: number;
+  readonly czxid: number;
+  readonly pzxid: number;
+}
+interface Tree {
+  readonly nodes: { get(path: string): Node | undefined; entries(): Iterable<readonly [string, Node]> };
+}
 
 const QUOTAS = "/zookeeper/quota";
 const LIMITS = "/zookeeper_limits";
@@ -16,8 +23,6 @@ export interface Usage {
   readonly count: number;
   readonly bytes: number;
 }
-/** The remainder of a hard limit; Infinity if there is no limit. */
-export type Room = Usage;
 
 /**
  * A node's data as a server returns it. Servers write usage into stats nodes without a txn (limit: unwatched-changes).
@@ -25,32 +30,44 @@ export type Room = Usage;
 export function dataOf(model: Tree, path: string, node: Node): Uint8Array | null {
   if (!path.endsWith(STATS) || !path.startsWith(`${QUOTAS}/`)) return node.data;
   const limited = path.slice(QUOTAS.length, -STATS.length);
-  if (!model.nodes.has(QUOTAS + limited + LIMITS)) return node.data;
+  if (model.nodes.get(QUOTAS + limited + LIMITS) === undefined) return node.data;
   const { count, bytes } = usageOf(model, limited);
   return encodeUtf8(`count=${count},bytes=${bytes}`);
 }
 
-/** The remainder of the deepest quota above `path`, counting applied txns only. */
-export function roomFor(model: Tree, path: string): Room | undefined {
+/** What the deepest hard quota at or above `path` says to a write that adds `growth`. */
+export function judgeQuota(model: Tree, path: string, growth: Usage): "fits" | "exceeds" | "undecided" {
   for (let end = path.length; end > 0; end = path.lastIndexOf("/", end - 1)) {
     const limited = path.slice(0, end);
     const limits = model.nodes.get(QUOTAS + limited + LIMITS);
     if (limits === undefined) continue;
+    const stats = model.nodes.get(QUOTAS + limited + STATS);
+    if (stats === undefined) return "fits";
     const hard = parseQuota(limits.data);
+    const limit = { count: hard.get("countHardLimit") ?? -1, bytes: hard.get("byteHardLimit") ?? -1 };
+    const kinds = (["count", "bytes"] as const).filter((kind) => limit[kind] >= 0 && growth[kind] !== 0);
+    if (kinds.length === 0) return "fits";
+    if (!hasTrueUsage(model, limited, stats)) return "undecided";
     const used = usageOf(model, limited);
-    const left = (limit = -1, taken = 0): number => (limit <= -1 ? Infinity : limit - taken);
-    return {
-      count: left(hard.get("countHardLimit"), used.count),
-      bytes: left(hard.get("byteHardLimit"), used.bytes),
-    };
+    return kinds.some((kind) => used[kind] + growth[kind] > limit[kind]) ? "exceeds" : "fits";
   }
-  return undefined;
+  return "fits";
+}
+
+/**
+ * A stats node has the true usage if it was created last, no client has written it, and no quota is below it. Otherwise
+ * it depends on when the leader loaded its snapshot (limit: quotas).
+ */
+function hasTrueUsage({ nodes }: Tree, limited: string, stats: Node): boolean {
+  const directory = QUOTAS + limited;
+  const below = [...nodes.entries()].filter(([path]) => path.startsWith(`${directory}/`));
+  return below.length === 2 && stats.version === 0 && nodes.get(directory)?.pzxid === stats.czxid;
 }
 
 function usageOf(model: Tree, top: string): Usage {
   let count = 0;
   let bytes = 0;
-  for (const [path, { data }] of model.nodes) {
+  for (const [path, { data }] of model.nodes.entries()) {
     if (path !== top && !path.startsWith(`${top}/`)) continue;
     count++;
     bytes += data?.length ?? 0;

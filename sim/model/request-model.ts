@@ -12,7 +12,8 @@ import type { SubTxn, TxnEntry } from "../../core/protocol/txns.ts";
 import { ACLS, bytesOf, idOf } from "../workload/encode.ts";
 import type { CreateStep, MultiStep, Request, SetDataStep } from "../workload/steps.ts";
 import { explainReconfig } from "./config-model.ts";
-import { roomFor } from "./quota-model.ts";
+import type { Node } from "./quota-model.ts";
+import { judgeQuota } from "./quota-model.ts";
 import type { TreeModel } from "./tree-model.ts";
 import { formatAcl, parentOf } from "./tree-model.ts";
 import { hasClass } from "../workload/steps.ts";
@@ -33,8 +34,7 @@ export function mayDo(
 }
 
 /** The fields of a node that the rules use. A multi's later parts see the changes of its earlier ones. */
-interface NodeView {
-  readonly version: number;
+interface NodeView extends Node {
   readonly aversion: number;
   readonly cversion: number;
   readonly childCount: number;
@@ -47,18 +47,13 @@ export interface Rules {
   readonly skipAcl: boolean;
   readonly extendedTypes: boolean;
   readonly enforceQuota: boolean;
-  /**
-   * Quotas count applied txns only, so this many writes in flight may overshoot a quota or be refused early
-   * (limit: quotas).
-   */
-  readonly inFlight: number;
   /** The members that the reconfig txn `zxid` replaces, if they are known. The tree need not have them. */
   readonly membersBefore?: (zxid: number) => string | undefined;
 }
 
 export interface Expected {
   readonly err: number;
-  /** QUOTAEXCEEDED is also acceptable. */
+  /** QUOTAEXCEEDED is also acceptable, because the quota's usage is undecided. */
   readonly mayExceed?: boolean;
   readonly path?: string;
 }
@@ -68,8 +63,6 @@ const SUCCESS: Expected = { err: Code.OK };
 const PATH = /^(\/|(\/(?!\.{1,2}(\/|$))[^/\p{Cc}\ud800-\uf8ff\ufff0-\u{10ffff}]+)+)$/u;
 /** No client may delete them. */
 const RESERVED: readonly string[] = ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"];
-/** An upper bound on the data of a write in flight. */
-const DATA_MAX = 4096;
 
 /** Predicts the result of each part of one request, in order. */
 class RequestModel {
@@ -77,14 +70,18 @@ class RequestModel {
   readonly #users: readonly string[];
   readonly #changed: Map<string, NodeView | undefined> = new Map();
   readonly #rules: Rules;
+  /** Stands for the zxid of the current part. It orders the parts after the tree's txns, and among themselves. */
+  #position: number;
 
   constructor(model: TreeModel, users: readonly string[], rules: Rules) {
     this.#model = model;
     this.#users = users;
     this.#rules = rules;
+    this.#position = model.lastZxid;
   }
 
   expect(part: MultiStep | (Request & { readonly op: "setACL" })): Expected {
+    this.#position++;
     switch (part.op) {
       case "create":
         return this.#create(part);
@@ -116,14 +113,26 @@ class RequestModel {
     if (!PATH.test(whole)) return { err: Code.BADARGUMENTS };
     if (this.#view(whole) !== undefined) return { err: Code.NODEEXISTS };
     if (parent.ephemeral) return { err: Code.NOCHILDRENFOREPHEMERALS };
-    const quota = this.#quota(whole, 1, bytesOf(step.data)?.length ?? 0);
-    if (quota === "exceeded") return { err: Code.QUOTAEXCEEDED };
+    const data = bytesOf(step.data);
+    const quota = this.#quota(whole, 1, data?.length ?? 0);
+    if (quota === "exceeds") return { err: Code.QUOTAEXCEEDED };
     const { childCount, cversion } = parent;
-    this.#changed.set(parentPath, { ...parent, childCount: childCount + 1, cversion: cversion + 1 });
+    const pzxid = this.#position;
+    this.#changed.set(parentPath, { ...parent, childCount: childCount + 1, cversion: cversion + 1, pzxid });
     const acl = aclOf(step, this.#users);
     const ephemeral = mode.startsWith("ephemeral");
-    this.#changed.set(whole, { version: 0, aversion: 0, cversion: 0, childCount: 0, acl, ephemeral });
-    return { err: Code.OK, path: whole, mayExceed: quota === "near" };
+    this.#changed.set(whole, {
+      data,
+      czxid: pzxid,
+      pzxid,
+      version: 0,
+      aversion: 0,
+      cversion: 0,
+      childCount: 0,
+      acl,
+      ephemeral,
+    });
+    return { err: Code.OK, path: whole, mayExceed: quota === "undecided" };
   }
 
   #delete(path: string, version = -1): Expected {
@@ -136,37 +145,33 @@ class RequestModel {
     if (node === undefined) return { err: Code.NONODE };
     if (version !== -1 && version !== node.version) return { err: Code.BADVERSION };
     if (node.childCount > 0) return { err: Code.NOTEMPTY };
-    this.#changed.set(parentPath, { ...parent, childCount: parent.childCount - 1 });
+    this.#changed.set(parentPath, { ...parent, childCount: parent.childCount - 1, pzxid: this.#position });
     this.#changed.set(path, undefined);
     return SUCCESS;
   }
 
   /** QUOTAEXCEEDED takes precedence over BADVERSION. */
-  #setData({ path, version, data }: SetDataStep): Expected {
+  #setData(step: SetDataStep): Expected {
+    const { path, version } = step;
     const expected = this.#versioned(path, Perms.WRITE, version);
     if (expected.err !== Code.OK && expected.err !== Code.BADVERSION) return expected;
-    const before = this.#model.nodes.get(path);
-    const growth = (bytesOf(data)?.length ?? 0) - (before?.data?.length ?? 0);
-    const quota = this.#quota(path, 0, growth);
-    // The leader measures the growth in its tree, which may lack the node's last write.
-    const mayBePending = this.#model.lastZxid - (before?.mzxid ?? 0) < this.#rules.inFlight - 1;
-    const mayHaveGrown = growth === 0 && mayBePending && this.#quota(path, 0, 1) !== "fine";
-    if (quota === "exceeded") return { err: Code.QUOTAEXCEEDED };
     const node = this.#view(path)!;
-    if (expected.err === Code.OK) this.#changed.set(path, { ...node, version: node.version + 1 });
-    return { mayExceed: quota === "near" || mayHaveGrown, ...expected };
+    const data = bytesOf(step.data);
+    const quota = this.#quota(path, 0, (data?.length ?? 0) - (node.data?.length ?? 0));
+    if (quota === "exceeds") return { err: Code.QUOTAEXCEEDED };
+    if (expected.err === Code.OK) this.#changed.set(path, { ...node, data, version: node.version + 1 });
+    return { mayExceed: quota === "undecided", ...expected };
   }
 
-  #quota(path: string, count: number, bytes: number): "fine" | "near" | "exceeded" {
-    const room = this.#rules.enforceQuota ? roomFor(this.#model, path) : undefined;
-    if (room === undefined || (room.count === Infinity && room.bytes === Infinity)) return "fine";
-    const { inFlight } = this.#rules;
-    const over =
-      (count > 0 && count - room.count > inFlight) || (bytes !== 0 && bytes - room.bytes > inFlight * DATA_MAX);
-    if (over) return "exceeded";
-    const near =
-      (count > 0 && room.count - count < inFlight) || (bytes !== 0 && room.bytes - bytes < inFlight * DATA_MAX);
-    return near ? "near" : "fine";
+  #quota(path: string, count: number, bytes: number): ReturnType<typeof judgeQuota> {
+    if (!this.#rules.enforceQuota) return "fits";
+    const { nodes } = this.#model;
+    const changed = this.#changed;
+    function* entries(): Generator<readonly [string, Node]> {
+      for (const entry of nodes) if (!changed.has(entry[0])) yield entry;
+      for (const [at, node] of changed) if (node !== undefined) yield [at, node];
+    }
+    return judgeQuota({ nodes: { get: (at) => this.#view(at), entries } }, path, { count, bytes });
   }
 
   #setAcl({ path, acl, version = -1 }: Request & { readonly op: "setACL" }): Expected {
@@ -190,8 +195,7 @@ class RequestModel {
     if (this.#changed.has(path)) return this.#changed.get(path);
     const node = this.#model.nodes.get(path);
     if (node === undefined) return undefined;
-    const { version, aversion, cversion, acl, children } = node;
-    return { version, aversion, cversion, acl, childCount: children.size, ephemeral: this.#model.isEphemeral(node) };
+    return { ...node, childCount: node.children.size, ephemeral: this.#model.isEphemeral(node) };
   }
 }
 

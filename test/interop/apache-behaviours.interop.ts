@@ -14,7 +14,10 @@ const LONG = 60_000;
 let ensemble;
 
 beforeAll(async () => {
-  ensemble = await Ensemble.start({ kinds: ["apache", "apache", "apache"], config: { ...QUICK, syncLimit: 120 } });
+  ensemble = await Ensemble.start({
+    kinds: ["apache", "apache", "apache"],
+    config: { ...QUICK, syncLimit: 120, enforceQuota: true },
+  });
 });
 afterEach(() => ensemble.proxy.heal());
 afterAll(() => ensemble?.close());
@@ -67,6 +70,15 @@ const SHOWS = {
     await sync(observer);
     await until("the session expires", async () => !(await has(observer, "/lease")), LONG);
     expect(await has(holder, "/lease")).toBe(true);
+  },
+  async "inexact quota"({ observer }) {
+    const quota = "/zookeeper/quota/q";
+    await observer.ask(create(quota));
+    await observer.ask({ ...create(`${quota}/zookeeper_limits`), data: "count=-1,bytes=-1=;countHardLimit=1" });
+    await observer.ask({ ...create(`${quota}/zookeeper_stats`), data: "count=0,bytes=0" });
+    await observer.ask({ type: OpCode.multi, ops: [create("/q"), create("/q/a")] });
+    expect(await has(observer, "/q/a")).toBe(true);
+    expect((await observer.send(create("/q/b"))).err).toBe(Code.QUOTAEXCEEDED);
   },
   "stale sync": (roles) =>
     whileDeposed(roles, async () => {
@@ -140,7 +152,7 @@ const SHOWS = {
   },
 };
 
-test.each(sized(["no lease", "late write"], Object.keys(APACHE_BEHAVIOURS)))(
+test.each(sized(["no lease", "late write", "inexact quota"], Object.keys(APACHE_BEHAVIOURS)))(
   "Apache has this behaviour: %s",
   async (name) => {
     await ensemble.awaitServing(LONG);

@@ -22,6 +22,7 @@ export const APACHE_BEHAVIOURS: Readonly<Record<string, Behaviour>> = {
   "late write": { row: "an unanswered write", flags: ["revalidateOvertakes"] },
   "expiry after a stall": { row: "the server stalls", flags: ["stallsCount"] },
   "renewal only by pings": { row: "a follower forwards a request", flags: ["requestsNotHeard"] },
+  "inexact quota": { row: "a hard quota meets concurrent writes or a `multi`", flags: ["quotaIgnoresPending"] },
 };
 
 export const LIKE_APACHE: Bugs = Object.freeze({

@@ -74,6 +74,8 @@ export interface BackendOptions {
    * 1 to 6, and for `torture`.
    */
   readonly answersUnconfirmed?: boolean;
+  /** @internal Hard quotas count only the applied writes. For saved runs of formats 1 to 6. */
+  readonly earlierQuotas?: boolean;
 }
 
 export class SimulatedBackend implements Backend {
@@ -224,9 +226,10 @@ export class SimulatedBackend implements Backend {
   }
 }
 
-function plantedFor({ target, answersUnconfirmed }: BackendOptions): Bugs {
+function plantedFor({ target, answersUnconfirmed, earlierQuotas }: BackendOptions): Bugs {
   if (target === "apache") return LIKE_APACHE;
-  return answersUnconfirmed ? UNCONFIRMED : NO_BUGS;
+  const bugs = answersUnconfirmed ? UNCONFIRMED : NO_BUGS;
+  return earlierQuotas ? { ...bugs, quotaIgnoresPending: true, growthIgnoresPending: true } : bugs;
 }
 
 class SimulatedProcessHost implements ProcessHost {

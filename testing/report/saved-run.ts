@@ -24,7 +24,7 @@ export interface SavedRun {
   /**
    * Absent in format 1, whose runs did not wait for daemons. Before format 3, runs removed no containers; before 4, they
    * had `earlierTcp`; before 5, `delaysFailover`. Before 6, a `backup` did not set the clock. Before 7, runs had
-   * `answersUnconfirmed`.
+   * `answersUnconfirmed` and `earlierQuotas`.
    */
   readonly version?: number | undefined;
   /** The generated values, serialized by V8, in base64. */

@@ -56,7 +56,7 @@ function worldOf(saved: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
     earlierTcp: isBefore4,
     prolongsOnce: isBefore4,
     delaysFailover: version < 5,
-    ...(version < 7 && { answersUnconfirmed: true }),
+    ...(version < 7 && { answersUnconfirmed: true, earlierQuotas: true }),
     ...(version < 6 && { wallOrigin: undefined }),
   };
 }

@@ -11,7 +11,7 @@ import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
 import { statOf } from "../../model/reply-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
-import type { ClientPlan, Scenario } from "../../scenario/scenario.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 import { searchForOrder, searchWithReads } from "./linearizable.ts";
 import { ReadsAndWatches } from "./reads-and-watches.ts";
@@ -28,12 +28,11 @@ export interface Checked {
   readonly premises: ReadonlyMap<string, number>;
 }
 
-export function rulesOf({ config, ensemble, clients, faults, limits }: Scenario): Omit<HistoryOptions, "report"> {
+export function rulesOf({ config, ensemble, faults, limits }: Scenario): Omit<HistoryOptions, "report"> {
   return {
     skipAcl: config.skipAcl ?? false,
     extendedTypes: config.extendedTypesEnabled ?? false,
     enforceQuota: config.enforceQuota ?? false,
-    inFlight: clients.reduce((sum, client) => sum + mostInFlight(client), 0),
     clocksJump: faults.some(({ fault }) => fault.kind === "stepWall"),
     neverUsedMax: config.containerMaxNeverUsedInterval ?? 0,
     localSessions: ensemble.localSessionsEnabled ?? false,
@@ -41,17 +40,6 @@ export function rulesOf({ config, ensemble, clients, faults, limits }: Scenario)
     juteMaxBuffer: config.juteMaxBuffer,
     firstCounter: ensemble.initialCounter ?? 0,
   };
-}
-
-/** How many writes a client can have in flight. Each create of a multi counts, except those that set up a quota. */
-function mostInFlight({ pipeline, steps }: ClientPlan): number {
-  const creates = steps.map((step) =>
-    step.op === "multi"
-      ? step.ops.filter(({ op, path }) => op === "create" && !path.startsWith("/zookeeper/")).length
-      : 0,
-  );
-  const largest = creates.sort((a, b) => b - a).slice(0, pipeline);
-  return largest.reduce((sum, count) => sum + Math.max(0, count - 1), pipeline);
 }
 
 /** `txns`: the final history in order, from the first one on. */

@@ -28,6 +28,8 @@ export interface Profile {
   readonly name: string;
   /** The longest run of requests sent in one write. */
   readonly burstMax: number;
+  /** The most operations in a multi. Default 4. */
+  readonly multiMax?: number;
   readonly quotas: boolean;
   /** Weight of watch operations, of ACL changes and of session changes, each against 100 of everything else. */
   readonly watches: number;
@@ -43,8 +45,8 @@ export const PROFILES: readonly Profile[] = [
   { name: "pipelined", burstMax: 12, quotas: false, watches: 10, acls: 5, sessions: 2 },
   { name: "watches", burstMax: 4, quotas: false, watches: 80, acls: 3, sessions: 4 },
   { name: "acls", burstMax: 4, quotas: false, watches: 10, acls: 60, sessions: 4 },
-  // Usage counts only what has been applied, so pipelined writes may overshoot a quota: one request at a time.
-  { name: "quotas", burstMax: 1, quotas: true, watches: 10, acls: 5, sessions: 2 },
+  // Apache's hard quotas count only what has been applied, so the servers agree only on one write at a time.
+  { name: "quotas", burstMax: 1, multiMax: 1, quotas: true, watches: 10, acls: 5, sessions: 2 },
   { name: "sessions", burstMax: 6, quotas: false, watches: 30, acls: 5, sessions: 60 },
   {
     name: "restarts",
@@ -316,7 +318,7 @@ export class Generator {
     const prng = this.#prng;
     if (prng.chance(1, 30)) return [];
     const ops: Op[] = [];
-    for (let count = 1 + prng.below(4); count > 0; count--) ops.push(this.#subOp());
+    for (let count = 1 + prng.below(this.#profile.multiMax ?? 4); count > 0; count--) ops.push(this.#subOp());
     // Not a sub-operation: the whole multi does not decode.
     if (prng.chance(1, 40)) ops.push({ type: 4, path: "/a", watch: false });
     if (prng.chance(1, 40)) ops.push({ type: 7, path: "/a", acl: OPEN, version: -1 });

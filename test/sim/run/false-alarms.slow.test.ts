@@ -172,12 +172,12 @@ test("W5 and W7: a throttled setWatches or removeWatches changes no watch", () =
   expect(history.keepAlives.filter(({ kind }) => kind === "setWatches").length).toBeGreaterThan(1);
 });
 
-test("data model: a create behind an unapplied multi may overshoot a quota by all of the multi's nodes", () => {
+test("data model: a hard quota is exact behind an unapplied multi", () => {
   const quota = "/zookeeper/quota/a";
   const limits = {
     op: "create",
     path: `${quota}/zookeeper_limits`,
-    data: "count=-1,bytes=-1=;countHardLimit=2",
+    data: "count=-1,bytes=-1=;countHardLimit=9",
   } as const;
   const steps: Step[] = [
     {
@@ -187,7 +187,7 @@ test("data model: a create behind an unapplied multi may overshoot a quota by al
     },
     { at: 100, op: "create", path: "/a" },
     { at: 200, op: "multi", ops: Array.from({ length: 8 }, (_, i) => ({ op: "create", path: `/a/n${i}` })) },
-    { at: 200, op: "create", path: "/a/last", expect: "OK" },
+    { at: 200, op: "create", path: "/a/last", expect: "QUOTAEXCEEDED" },
   ];
   const given = scenario({
     config: { enforceQuota: true, flushDelay: 5 },

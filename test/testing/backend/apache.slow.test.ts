@@ -7,7 +7,7 @@ import { runOnce } from "../../../testing/run/run.ts";
 import { planOf } from "../../../testing/simulate/regressions.ts";
 import { MODES, torture } from "../../../torture/index.ts";
 
-const ONCE = { faults: [], faultPeriod: 30_000, ensemble: { syncLimit: 50 } };
+const ONCE = { faults: [], faultPeriod: 30_000, config: { enforceQuota: true }, ensemble: { syncLimit: 50 } };
 const ignore = () => {};
 const connectTo = (world, server, options) => world.connect({ hosts: `${server}:2181`, ...options });
 const followersOf = (world) => world.servers.filter((server) => server !== world.leader);
@@ -62,6 +62,14 @@ const SHOWS = {
     await world.sleep(1000);
     return world.tree().has("/late");
   },
+  async "inexact quota"(world) {
+    const zk = await world.connect();
+    await zk.create("/zookeeper/quota/q");
+    await zk.create("/zookeeper/quota/q/zookeeper_limits", "countHardLimit=1");
+    await zk.create("/zookeeper/quota/q/zookeeper_stats");
+    await zk.multi(["/q", "/q/a"].map((path) => ({ type: "create", path }))).catch(ignore);
+    return world.tree().has("/q/a");
+  },
   async "expiry after a stall"(world) {
     await holderAt(world, followersOf(world)[0]);
     world.pause(world.leader, 2300);
@@ -92,7 +100,7 @@ test.each(Object.keys(APACHE_BEHAVIOURS))("%s", async (name) => {
   expect(await isSeen(name, (body) => simulate({ ...ONCE, runs: 1 }, body))).toBe(false);
 });
 
-test.each(["stale sync", "false expiry"])("a saved run of format 6 still has the %s", async (name) => {
+test.each(["stale sync", "false expiry", "inexact quota"])("a saved run of format 6 still has the %s", async (name) => {
   const replay = (version) => (body) => runOnce(planOf(ONCE, { version, seed: 1, faults: [] }), body);
   expect([await isSeen(name, replay(6)), await isSeen(name, replay(7))]).toEqual([true, false]);
 });
