@@ -1,6 +1,7 @@
 /**
  * Reuses buffers, because the bytes of each new one count towards V8's next major collection. A host has one pool for
- * its actor. It holds the actor's large txns, and the host's own writes to sockets and files.
+ * its actor. It holds the actor's large txns, the tree's large values that change their length, and the host's own writes
+ * to sockets and files.
  *
  * The rule for release: a buffer is released by its last holder, and is reused only after the effects that refer to it.
  * For a txn, that holder is a member's committed log, or the apply step of a standalone server. So any code may keep a

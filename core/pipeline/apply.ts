@@ -76,7 +76,7 @@ export class ApplyStage implements TreeListener {
       type: txn.type,
     };
     const { added, removed } = tree.ttlChanges;
-    const result = tree.apply(header, txn, this.#state.watches.isEmpty ? NO_LISTENER : this);
+    const result = tree.apply(header, txn, this.#state.watches.isEmpty ? NO_LISTENER : this, cx.pool);
     this.#countTtlNodes(added, removed);
     stats.onApplied?.(header, txn);
     stats.applyLatency.addElapsed(cx.wall - request.time);

@@ -6,6 +6,7 @@
  * elsewhere.
  */
 import type { Millis } from "../actor.ts";
+import type { BufferPool } from "../base/buffer-pool.ts";
 import { type Zxid, ZXID_ZERO } from "../base/zxid.ts";
 import { decodeUtf8 } from "../jute/utf8.ts";
 import type { Writer } from "../jute/writer.ts";
@@ -319,8 +320,12 @@ export class DataTree implements CursorSource {
 
   // ---- changing
 
-  /** Never throws for what a transaction asks. The result is valid until the next call. */
-  apply(header: TxnHeader, txn: Txn, listener: TreeListener): ApplyResult {
+  /**
+   * Never throws for what a transaction asks. The result is valid until the next call. A large value that changes its
+   * length gets its memory from `pool`.
+   */
+  apply(header: TxnHeader, txn: Txn, listener: TreeListener, pool?: BufferPool): ApplyResult {
+    this.#state.slab.pool = pool;
     const result = this.#applier.apply(header, txn, listener);
     if (header.zxid > this.lastProcessedZxid) this.lastProcessedZxid = header.zxid;
     if (this.#state.options.digest) this.digestLog.record(header.zxid, this.#state.digest);

@@ -3,8 +3,12 @@
  * one class. A million nodes cost no JS object per node, and a page whose last block is freed goes back to the runtime.
  * Pages start small and double, because a simulation holds thousands of trees with a handful of nodes.
  *
+ * A larger value has a page of its own, of its exact length. Once that length changes, it probably will again, so the
+ * next page comes from the host's pool. Any other user of the pool may overwrite such a page as soon as it is freed.
+ *
  * The caller keeps track of each value's length.
  */
+import type { BufferPool } from "../base/buffer-pool.ts";
 import { invariant } from "../invariant.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
@@ -54,6 +58,8 @@ class Page {
   /** The first freed block's offset in bytes; each freed block holds the next one's in its first four bytes. */
   freed: number = NO_BLOCK;
   view: DataView | undefined = undefined;
+  /** Where the bytes came from, and return to. */
+  pool: BufferPool | undefined = undefined;
   previous: Page | undefined = undefined;
   next: Page | undefined = undefined;
 
@@ -65,6 +71,8 @@ class Page {
 }
 
 export class Slab {
+  /** For {@link resize}. The pool bounds its spares, and its host trims them. */
+  pool: BufferPool | undefined = undefined;
   /** The bytes of each page, by page number: what {@link Slab.page} reads on every hot path. */
   readonly #bytes: Uint8Array[] = [];
   readonly #pages: (Page | undefined)[] = [];
@@ -102,7 +110,7 @@ export class Slab {
 
   /** A block of at least `length` bytes, with unspecified contents. */
   allocate(length: number): BlockRef {
-    if (length > BLOCK_BYTES_MAX) return this.#addPage(CLASS_LARGE, length, 1).index << OFFSET_BITS;
+    if (length > BLOCK_BYTES_MAX) return this.#addPage(CLASS_LARGE, new Uint8Array(length), 1).index << OFFSET_BITS;
     const sizeClass = classOf(length);
     const page = this.#roomy[sizeClass] ?? this.#addClassPage(sizeClass);
     let at = page.freed;
@@ -162,6 +170,16 @@ export class Slab {
     return length <= BLOCK_BYTES_MAX && classOf(length) === classOf(capacity);
   }
 
+  /** Exchanges the block of a value of `before` bytes for one of at least `length`, with unspecified contents. */
+  resize(block: BlockRef, before: number, length: number): BlockRef {
+    if (this.fits(before, length)) return block;
+    this.free(block);
+    if (length <= BLOCK_BYTES_MAX || this.pool === undefined) return this.allocate(length);
+    const page = this.#addPage(CLASS_LARGE, this.pool.take(length), 1);
+    page.pool = this.pool;
+    return page.index << OFFSET_BITS;
+  }
+
   free(block: BlockRef): void {
     const page = this.#pages[block >>> OFFSET_BITS]!;
     released?.(this.page(block), this.offset(block), this.offset(block) + (CLASS_BYTES[page.sizeClass] ?? Infinity));
@@ -191,20 +209,20 @@ export class Slab {
     const wanted = this.#nextPageBytes[sizeClass] ?? PAGE_BYTES_MIN;
     this.#nextPageBytes[sizeClass] = Math.min(wanted * 2, PAGE_BYTES_MAX);
     const blocks = Math.max(1, Math.floor(wanted / size));
-    const page = this.#addPage(sizeClass, blocks * size, blocks);
+    const page = this.#addPage(sizeClass, new Uint8Array(blocks * size), blocks);
     this.#spare += blocks * size;
     this.#link(page);
     return page;
   }
 
-  #addPage(sizeClass: number, bytes: number, blocks: number): Page {
+  #addPage(sizeClass: number, bytes: Uint8Array, blocks: number): Page {
     const index = this.#freeIndexes.pop() ?? this.#bytes.length;
     invariant(index < PAGES_MAX, "the tree fits in the slab's pages");
     const page = new Page(index, sizeClass, blocks);
     if (sizeClass === CLASS_LARGE) page.used = 1;
-    this.#bytes[index] = new Uint8Array(bytes);
+    this.#bytes[index] = bytes;
     this.#pages[index] = page;
-    this.#reserved += bytes;
+    this.#reserved += bytes.length;
     return page;
   }
 
@@ -216,6 +234,7 @@ export class Slab {
       this.#spare -= this.#bytes[page.index]!.length;
     }
     this.#reserved -= this.#bytes[page.index]!.length;
+    page.pool?.give(this.#bytes[page.index]!);
     this.#bytes[page.index] = NO_BYTES;
     this.#pages[page.index] = undefined;
     this.#freeIndexes.push(page.index);

@@ -232,14 +232,13 @@ export class TreeState {
     const nodes = this.nodes;
     const before = nodes.int(n, DATA_LENGTH);
     const length = data === null ? -1 : data.length;
-    if (before > 0 && (length <= 0 || !this.slab.fits(before, length))) this.slab.free(nodes.int(n, DATA_BLOCK));
     if (data !== null && length > 0) {
-      let block: BlockRef = nodes.int(n, DATA_BLOCK);
-      if (before <= 0 || !this.slab.fits(before, length)) {
-        block = this.slab.allocate(length);
-        nodes.setInt(n, DATA_BLOCK, block);
-      }
+      const block =
+        before > 0 ? this.slab.resize(nodes.int(n, DATA_BLOCK), before, length) : this.slab.allocate(length);
+      nodes.setInt(n, DATA_BLOCK, block);
       this.slab.write(block, data, 0, length);
+    } else if (before > 0) {
+      this.slab.free(nodes.int(n, DATA_BLOCK));
     }
     nodes.setInt(n, DATA_LENGTH, length);
     const growth = Math.max(0, length) - Math.max(0, before);

@@ -1,4 +1,4 @@
-/** Servers reuse the buffers of txns, sends and appends. No byte of one value may ever show in another. */
+/** Servers reuse the buffers of txns, values, sends and appends. No byte of one value may ever show in another. */
 import { spawn } from "node:child_process";
 import { createCipheriv } from "node:crypto";
 import { once } from "node:events";
@@ -13,6 +13,7 @@ import { Prng } from "../../core/base/prng.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
+import { Slab } from "../../core/tree/slab.ts";
 import { connect } from "../../net/client/client.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { testWith } from "../support/features.ts";
@@ -170,6 +171,12 @@ test("a server without clients gives back the spare buffers of a burst", async (
   await Promise.all(PATHS.map((path) => zk.create(path, Buffer.alloc(1e6))));
   const [pool] = keep.mock.contexts;
   expect(pool.spareBytes).toBeGreaterThan(1e6);
+  const page = vi.spyOn(Slab.prototype, "page");
+  const take = vi.spyOn(pool, "take");
+  await Promise.all(PATHS.map((path) => zk.setData(path, Buffer.alloc(9e5))));
+  const taken = new Set(take.mock.results.map(({ value }) => value));
+  expect(page.mock.results.some(({ value }) => taken.has(value))).toBe(true);
+  await Promise.all(PATHS.map((path) => zk.delete(path)));
   await zk.close();
   await eventually(() => expect(pool.spareBytes).toBe(0));
 });

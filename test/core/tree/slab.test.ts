@@ -1,6 +1,7 @@
 /** The slab against copies kept apart: what was stored stays until it is freed, and memory comes back. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { BufferPool, SPARE_BYTES_MAX, TRIM_PERIOD } from "../../../core/base/buffer-pool.ts";
 import { type BlockRef, Slab } from "../../../core/tree/slab.ts";
 
 const LENGTHS = [1, 7, 8, 9, 30, 30, 100, 100, 128, 129, 160, 161, 1024, 16384, 16385];
@@ -61,4 +62,30 @@ test("slab allocator: a large block is released at once, and a slab is sparse wh
   const blocks = Array.from({ length: 1000 }, () => slab.allocate(16_384));
   for (const block of blocks.filter((_, i) => i % 4 > 0)) slab.free(block);
   expect(slab.isSparse).toBe(true);
+});
+
+test("slab allocator: a large value that changes its length reuses the pool's buffers", () => {
+  const slab = Object.assign(new Slab(), { pool: new BufferPool() });
+  let length = 70_001;
+  let block = slab.allocate(length);
+  expect(slab.reservedBytes).toBe(length);
+  const pages = new Set();
+  for (let i = 0; i < 100; i++) {
+    const next = (i % 2 === 0 ? 100_000 : 300_000) + i;
+    block = slab.resize(block, length, next);
+    length = next;
+    pages.add(slab.page(block));
+    expect(slab.reservedBytes).toBeLessThanOrEqual(1.125 * length);
+  }
+  expect(pages.size).toBe(2);
+});
+
+test("slab allocator: the spares of a burst are bounded, and dropped after it", () => {
+  const pool = new BufferPool();
+  const slab = Object.assign(new Slab(), { pool });
+  const blocks = Array.from({ length: 50 }, () => slab.resize(slab.allocate(1), 1, 2 ** 20));
+  for (const block of blocks) slab.free(block);
+  expect(pool.spareBytes).toBe(SPARE_BYTES_MAX);
+  for (const now of [0, TRIM_PERIOD]) pool.endEvent(now);
+  expect(pool.spareBytes).toBe(0);
 });
