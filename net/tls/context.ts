@@ -12,12 +12,14 @@ import { ExitCode, StartError } from "../system/start-error.ts";
 import { expiriesOf } from "./expiry.ts";
 import { matchesClient } from "./host-names.ts";
 import { namesakesIn } from "./namesakes.ts";
+import { acceptAndCapture } from "./node-internals.ts";
 import { purposeProblem } from "./purpose.ts";
 import { chainOf, loadStore } from "./stores.ts";
 import type { TlsKeys } from "./stores.ts";
 import { subjectName } from "./subject-name.ts";
 import { STORE_KEYS, storesOf } from "./settings.ts";
 import type { TlsRole, TlsSettings } from "./settings.ts";
+import { explainRefusals, withKeyAdvice } from "./weak-certificates.ts";
 
 /** Returns the current keys and certificates: the same object until they are reloaded. */
 export interface ContextSource {
@@ -76,9 +78,12 @@ export function listening(
           current = { context, server: createServer(context, options, settings.adminPort !== undefined) };
           setUp(current.server);
         }
-        const namesakes = options.requestCert ? namesakesIn(context) : undefined;
-        if (namesakes === undefined) current.server.emit("connection", socket);
-        else namesakes.accept(current.server, socket);
+        if (!options.requestCert) return void current.server.emit("connection", socket);
+        const secure = acceptAndCapture(current.server, socket);
+        if (secure === undefined) return;
+        // The first of these has the last word on a refusal.
+        explainRefusals(secure);
+        namesakesIn(context)?.accepted(secure);
       };
     },
   };
@@ -162,7 +167,7 @@ export function tlsContext(settings: TlsSettings, keys: TlsKeys, role: TlsRole =
     throw refused(
       keys,
       `${STORE_KEYS[which]}.location`,
-      `${settings[which]} cannot be used: ${(error as Error).message}`,
+      `${settings[which]} cannot be used: ${withKeyAdvice((error as Error).message)}`,
     );
   }
   return withIssuer(context);

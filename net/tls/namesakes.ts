@@ -5,9 +5,8 @@
  * trusted certificates: each verdict is OpenSSL's.
  */
 import { X509Certificate } from "node:crypto";
-import type { Socket } from "node:net";
-import type { SecureContext, SecureContextOptions, Server, TLSSocket } from "node:tls";
-import { acceptAndCapture, ignoreLeftoverError, onRefusal } from "./node-internals.ts";
+import type { SecureContext, SecureContextOptions, TLSSocket } from "node:tls";
+import { ignoreLeftoverError, onRefusal } from "./node-internals.ts";
 import { verifyChain, verifyingContext } from "./verify-chain.ts";
 import type { TlsRole } from "./settings.ts";
 
@@ -66,10 +65,8 @@ export class Namesakes {
     this.#anchors = anchors;
   }
 
-  /** Starts a handshake of `server` on `raw`. */
-  accept(server: Server, raw: Socket): void {
-    const socket = acceptAndCapture(server, raw);
-    if (socket === undefined) return;
+  /** For a socket whose handshake a server has just begun. */
+  accepted(socket: TLSSocket): void {
     ignoreLeftoverError(socket);
     onRefusal(socket, (refusal) => this.#verifyAgain(socket, "server", refusal));
   }

@@ -1,5 +1,5 @@
 /**
- * The undocumented parts of Node's TLS sockets that namesakes.ts needs. Node and OpenSSL still decide on each peer, so
+ * The undocumented parts of Node's TLS sockets that this folder needs. Node and OpenSSL still decide on each peer, so
  * if one of these parts changes, the result is a refusal.
  */
 import type { Socket } from "node:net";
