@@ -1,5 +1,6 @@
 /** The SRV look-ups of one client, and the last answer for each name. */
 import dns from "node:dns";
+import { hasNodesResolveSrv } from "./node-resolver.ts";
 
 type Records = readonly dns.SrvRecord[];
 
@@ -7,8 +8,6 @@ type Records = readonly dns.SrvRecord[];
 const SRV_WAIT = 500;
 
 export const withoutDot = (name: string): string => name.replace(/\.$/, "");
-
-const isBound = (f: object): boolean => Function.prototype.toString.call(f).includes("[native code]");
 
 export class SrvRecords {
   readonly #resolve: (name: string) => Promise<Records>;
@@ -42,8 +41,8 @@ export class SrvRecords {
   }
 
   async #query(name: string): Promise<Records> {
-    // Node's own function is a bound one. A cache or a stub that the application has put in its place still applies.
-    if (!isBound(dns.promises.resolveSrv)) return dns.promises.resolveSrv(name);
+    // A cache or a stub of the application still applies.
+    if (!hasNodesResolveSrv()) return dns.promises.resolveSrv(name);
     const resolver = new dns.promises.Resolver();
     // The application may have set other servers than the system's.
     const servers = dns.promises.getServers();

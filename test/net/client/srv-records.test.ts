@@ -14,15 +14,14 @@ async function useNameServer({ answers }) {
     if (answers) server.send(query, from.port, from.address);
   });
   await once(server.bind(0, "127.0.0.1"), "listening");
-  vi.spyOn(dns.promises, "getServers").mockReturnValue([`127.0.0.1:${server.address().port}`]);
-  // The testing kit, in an earlier file of this process, may have wrapped Node's own function.
-  const { resolveSrv, Resolver } = dns.promises;
-  const resolver = new Resolver();
-  resolver.setServers(dns.promises.getServers());
-  dns.promises.resolveSrv = resolver.resolveSrv.bind(resolver);
+  // The testing kit, in an earlier file of this process, may have wrapped Node's functions, which setServers binds anew.
+  const functions = { ...dns.promises };
+  const servers = dns.promises.getServers();
+  dns.promises.setServers([`127.0.0.1:${server.address().port}`]);
   onTestFinished(() => {
     vi.restoreAllMocks();
-    dns.promises.resolveSrv = resolveSrv;
+    dns.promises.setServers(servers);
+    Object.assign(dns.promises, functions);
     server.close();
   });
 }
@@ -41,9 +40,26 @@ test("a look-up ends with its client", async () => {
   await expect(query.mock.results[0].value).rejects.toMatchObject({ code: "ECANCELLED" });
 });
 
-test("a function in place of Node's resolveSrv is used", async () => {
+const RECORDS = [{ name: "zk1", port: 2181, priority: 0, weight: 0 }];
+const answer = () => Promise.resolve(RECORDS);
+
+test.each([
+  ["a function", () => answer],
+  ["a bound method", () => answer.bind({})],
+  ["a proxy, as node:test makes,", (own) => new Proxy(own, { apply: answer })],
+  ["a wrapper with the same name", (own) => Object.defineProperty(() => answer(), "name", { value: own.name })],
+])("%s in place of Node's resolveSrv is used", async (_, replace) => {
   await useNameServer({ answers: true });
-  const records = [{ name: "zk1", port: 2181, priority: 0, weight: 0 }];
-  vi.spyOn(dns.promises, "resolveSrv").mockResolvedValue(records);
-  expect(await new SrvRecords(undefined).of("_zk._tcp.example")).toEqual(records);
+  dns.promises.resolveSrv = replace(dns.promises.resolveSrv);
+  expect(await new SrvRecords(undefined).of("_zk._tcp.example")).toEqual(RECORDS);
+});
+
+test("another resolver's method in place of Node's resolveSrv is used", async () => {
+  await useNameServer({ answers: false });
+  const resolver = new dns.promises.Resolver();
+  resolver.setServers(dns.promises.getServers());
+  dns.promises.resolveSrv = resolver.resolveSrv.bind(resolver);
+  const lookUp = new SrvRecords(undefined).of("_zk._tcp.example");
+  resolver.cancel();
+  await expect(lookUp).rejects.toMatchObject({ code: "ECANCELLED" });
 });
