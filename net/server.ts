@@ -21,7 +21,7 @@ import { openEndpoints } from "./http/endpoints.ts";
 import { Instance } from "./server/instance.ts";
 import { factsOf } from "./logging/plain-logger.ts";
 import type { PlainLogger } from "./logging/plain-logger.ts";
-import { portsOf } from "./server/listeners.ts";
+import { logBinding, portsOf } from "./server/listeners.ts";
 import { ExitCode } from "./system/start-error.ts";
 import { asConfigError, asStartError } from "./system/system-error.ts";
 import { volumeWarnings } from "./directories/volume-size.ts";
@@ -100,6 +100,7 @@ async function start(serve: ServeConfig, options: StartOptions): Promise<Running
   }
   audit?.serverEvent("serverStart", "success");
   const endpoints = await openEndpoints(instance);
+  for (const listener of instance.host.listeners) logBinding(instance.host, listener, facts);
   const halted = instance.host.halted.then(async (halt) => {
     for (const endpoint of Object.values(endpoints)) endpoint.close();
     audit?.serverEvent("serverStop", "invoked");

@@ -1,10 +1,11 @@
 /** Binds the client, quorum and election ports of a server. */
+import { isIP } from "node:net";
 import type { Address, Facts, Port } from "../../core/actor.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { AddressBook } from "../host/address-book.ts";
 import type { NetHost } from "../host/host.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
-import { isPeerPort, splitAddress } from "../host/tcp.ts";
+import { isPeerPort, joinAddress, splitAddress } from "../host/tcp.ts";
 import type { Dialling, Listener, TlsListener } from "../host/tcp.ts";
 
 export interface Ports {
@@ -130,6 +131,22 @@ export async function bindAndStart(
   }
   host.start();
   await Promise.all(required.map((run) => run()));
+}
+
+/** Logs Apache's line for a client port that accepts connections. Test suites wait for its words, so they must stay. */
+export function logBinding(host: NetHost, listener: Listener, facts: Facts): void {
+  const bound = host.boundTo(listener);
+  if (bound !== undefined && !isPeerPort(listener)) facts.log("info", bindingLine(listener.host, bound));
+}
+
+/** The address is in the form of Java's InetSocketAddress, because some suites match that too. */
+export function bindingLine(
+  host: string | undefined,
+  { address, port }: { readonly address: string; readonly port: number },
+): string {
+  if (host === undefined) return `binding to port 0.0.0.0/0.0.0.0:${port}`;
+  if (isIP(host) !== 0) return `binding to port /${joinAddress(host, port)}`;
+  return `binding to port ${host}/${joinAddress(address, port)}`;
 }
 
 /** The protocol's own timeouts are shorter. This one only ends an attempt that the kernel would retry for minutes. */

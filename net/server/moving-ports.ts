@@ -11,7 +11,7 @@ import type { Member } from "../../core/quorum/config-text.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { addressesToBind } from "../host/bind-address.ts";
 import type { NetHost } from "../host/host.ts";
-import { addedListener, BIND_PAUSE_MS, bindTargets, describeBindError } from "./listeners.ts";
+import { addedListener, BIND_PAUSE_MS, bindTargets, describeBindError, logBinding } from "./listeners.ts";
 import { SHARED_PORT, sharesQuorumPort } from "./shared-quorum-port.ts";
 import { isPeerPort, joinAddress } from "../host/tcp.ts";
 import type { Listener } from "../host/tcp.ts";
@@ -220,6 +220,7 @@ export class MovingPorts {
         const message = this.#initial.includes(listener) ? "listener bound" : "listener moved";
         if (!this.#isShared(listener) || remindAt > 0)
           this.#facts.log("info", message, { port, to: joinAddress(host ?? EVERYWHERE, tcpPort) });
+        logBinding(this.#host, listener, this.#facts);
         break;
       }
       const isBusy = error.code === "EADDRINUSE";
