@@ -5,6 +5,7 @@ import type { Millis } from "../../core/actor.ts";
 import { quantile } from "../../core/pipeline/summary.ts";
 import type { Summary } from "../../core/pipeline/summary.ts";
 import { METRICS, samplesOf } from "../../core/server/monitoring/metrics.ts";
+import type { Metric } from "../../core/server/monitoring/metrics.ts";
 import type { MetricsSettings } from "../config/metrics-keys.ts";
 import { monotonicNow } from "../host/host.ts";
 import type { Instance } from "../server/instance.ts";
@@ -27,7 +28,7 @@ export function prometheusHandler(instance: Instance, { processMetrics }: Metric
     if (pathname !== "/metrics") return reply(response, 404, "Not found; see /metrics\n");
     if (method !== "GET" && method !== "HEAD") return reply(response, 405, "Method not allowed\n");
     const [status, now] = [instance.monitor.status(), monotonicNow()];
-    const families = METRICS.map((metric) => {
+    const families = METRICS.flatMap((metric) => {
       const { name, help, type } = metric;
       const values = samplesOf(metric, status, now).flatMap(([key, value]): object[] => {
         const labels = key === undefined ? {} : { key };
@@ -39,7 +40,7 @@ export function prometheusHandler(instance: Instance, { processMetrics }: Metric
           { labels, metricName: `${name}_sum`, value: value.sum },
         ];
       });
-      return { name, help, type, values, aggregator: "first" };
+      return namesOf(metric).map((each) => ({ name: each, help, type, values, aggregator: "first" }));
     });
     // The way to give prom-client values that were measured elsewhere.
     const own = AggregatorRegistry.aggregate<PrometheusContentType>([
@@ -49,6 +50,14 @@ export function prometheusHandler(instance: Instance, { processMetrics }: Metric
     // prom-client writes "Nan", which Prometheus reads but stricter parsers do not.
     reply(response, 200, (await registry.metrics()).replaceAll(" Nan\n", " NaN\n"), registry.contentType);
   };
+}
+
+/**
+ * Apache 3.10 ends each counter with `_total` (ZOOKEEPER-4741), and earlier releases do not. In Prometheus' text format
+ * the two are separate families. In OpenMetrics they would clash, so that format must not be offered.
+ */
+function namesOf({ name, type }: Metric): string[] {
+  return type === "counter" && !name.endsWith("_total") ? [name, `${name}_total`] : [name];
 }
 
 function recentBuckets({ buckets }: Summary, now: Millis): number[] {

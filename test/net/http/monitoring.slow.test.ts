@@ -115,9 +115,13 @@ test("Prometheus metrics count the server's activity, and reflect its current ro
       'read_per_namespace_sum{key="a \\"b"} 76',
       "node_changed_watch_count_sum 1",
       "learner_commit_received_count 3",
+      "learner_commit_received_count_total 3",
+      "op_count_get_data_total 1",
+      "# TYPE ttl_node_created_count_total counter",
       "follower_sync_time_count 1",
     ]),
   );
+  expect(text).not.toMatch(/_total_total|znode_count_total/);
   expect(text).toMatch(/^updatelatency\{quantile="0.99"\} \d+$/m);
   expect(text + (await follower.word("mntr"))).not.toMatch(/synced_|leader_uptime|proposal_size/);
   const ready = async () => (await follower.http("../ready")).status;
