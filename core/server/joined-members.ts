@@ -31,7 +31,7 @@ export function* forgetMembers(io: DiskIo): DiskJob {
 }
 
 export class JoinedMembers {
-  /** This server has seen a member join since it last sent the set to the other voters. */
+  /** The other voters may lack a member of the set, which has grown or has not been delivered. */
   hasNews = false;
   readonly #view: QuorumView;
   readonly file: SmallFileWriter;

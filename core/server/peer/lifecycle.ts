@@ -425,6 +425,8 @@ export class PeerLifecycle {
     if (next.kind === "stop") return this.#halt(cx);
     if (!("designated" in next) || repair.isNeeded) return this.#backOff(cx);
     if (next.designated === undefined || !view.current.isVoter(next.designated)) return this.lookForLeader(cx);
+    // The last role's end has dropped the reports that were yet to be delivered, and no election sends new ones.
+    this.rejoin.joined.hasNews = true;
     this.takeRole(cx, { ...this.election.vote, leader: next.designated });
   }
 

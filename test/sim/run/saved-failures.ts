@@ -15,6 +15,9 @@ const NEW_VOTERS = {
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
+  "handover-drops-the-report-of-a-new-voter": {
+    bug: patch("R4", "core/server/peer/lifecycle.js", "this.rejoin.joined.hasNews = true;", ""),
+  },
   "session-id-repeats-after-clock-step": {
     bug: patch("Z1", "core/server/standalone.js", "this.#parts.sessionIdOffset", "0"),
   },
