@@ -4,7 +4,9 @@ import { textOf } from "./values.ts";
 
 /** A checker's result. Switch on `kind`. */
 export type Verdict<Input = unknown, Output = unknown> =
-  Linearizable<Input, Output> | Violation<Input, Output> | Undecided;
+  | Linearizable<Input, Output>
+  | Violation<Input, Output>
+  | Undecided;
 
 /** The history is linearizable. */
 export interface Linearizable<Input = unknown, Output = unknown> {

@@ -258,7 +258,8 @@ export interface ServerDescription {
   readonly setAsideBytes?: () => number | undefined;
   /** The volumes of dataDir and dataLogDir, as last measured. */
   readonly volumes?: () =>
-    Readonly<Record<"snapshot" | "log", { readonly free: number; readonly size: number }>> | undefined;
+    | Readonly<Record<"snapshot" | "log", { readonly free: number; readonly size: number }>>
+    | undefined;
   /** The process against the limit that it would reach first, and the JavaScript heap against its own. */
   readonly memory?: () => MemoryUse | undefined;
   readonly heap?: () => MemoryUse;

@@ -38,7 +38,8 @@ export function encodeInstance(instance: ServiceInstance): string {
 export function decodeInstance(data: Uint8Array | null): ServiceInstance | undefined {
   try {
     const json = JSON.parse(new TextDecoder().decode(data ?? undefined)) as
-      (Partial<ServiceInstance> & { readonly enabled?: boolean }) | null;
+      | (Partial<ServiceInstance> & { readonly enabled?: boolean })
+      | null;
     if (typeof json?.name !== "string" || typeof json.id !== "string" || json.enabled === false) return undefined;
     return {
       name: json.name,

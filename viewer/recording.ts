@@ -29,7 +29,8 @@ export interface Recording {
   readonly impact?: readonly string[] | undefined;
   /** Without a violation, the page opens on the run up to `until`, with the instant `at` selected. */
   readonly opening?:
-    { readonly until: number; readonly at: number; readonly firstFaultAt?: number | undefined } | undefined;
+    | { readonly until: number; readonly at: number; readonly firstFaultAt?: number | undefined }
+    | undefined;
   readonly timeline?: readonly { readonly at: number; readonly text: string }[];
   /** In order of time. */
   readonly states?: readonly StateChange[];

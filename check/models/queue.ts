@@ -6,7 +6,8 @@ import { keyComplaint, named } from "./calls.ts";
 
 /** An operation of {@link queue}. `key` names the queue, if there are several. */
 export type QueueInput = { readonly key?: string | number } & (
-  { readonly f: "enqueue"; readonly value: Value } | { readonly f: "dequeue" }
+  | { readonly f: "enqueue"; readonly value: Value }
+  | { readonly f: "dequeue" }
 );
 /** The element that a dequeue returned, or null if the queue was empty. */
 export type QueueOutput = Value;

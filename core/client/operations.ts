@@ -110,7 +110,8 @@ export interface Operation<T> {
   readonly read: (reply: Reply) => T | ZooKeeperError;
   /** Registered when the reply says that the server has set it. */
   readonly watch?:
-    { readonly kind: WatchKind; readonly listener: WatchListener; context?: InContext | undefined } | undefined;
+    | { readonly kind: WatchKind; readonly listener: WatchListener; context?: InContext | undefined }
+    | undefined;
   /** A create whose missing parents will be created. */
   readonly recursive?: true | undefined;
   /** The result for NONODE, where that is not an error. */

@@ -82,7 +82,14 @@ export interface MultiTxn {
   readonly txns: readonly SubTxn[];
 }
 export type SubTxn =
-  CreateTxn | CreateContainerTxn | CreateTtlTxn | DeleteTxn | SetDataTxn | SetAclTxn | CheckVersionTxn | ErrorTxn;
+  | CreateTxn
+  | CreateContainerTxn
+  | CreateTtlTxn
+  | DeleteTxn
+  | SetDataTxn
+  | SetAclTxn
+  | CheckVersionTxn
+  | ErrorTxn;
 export type Txn = SubTxn | CreateSessionTxn | CloseSessionTxn | MultiTxn;
 
 /** The tree digest after a txn as its leader predicted it; the sum modulo 2^64 in two unsigned halves. */

@@ -9,7 +9,8 @@ import type { Element } from "./der.ts";
 import { decrypt, UnsupportedAlgorithm } from "./pbe.ts";
 
 export type Pkcs12Refusal =
-  { readonly kind: "malformed" | "password" } | { readonly kind: "unsupported"; readonly algorithm: string };
+  | { readonly kind: "malformed" | "password" }
+  | { readonly kind: "unsupported"; readonly algorithm: string };
 export interface Pkcs12Certificates {
   readonly kind: "certificates";
   /** The certificates of the trusted entries. */

@@ -73,7 +73,9 @@ interface Run extends RunView {
 
 /** What the body has done since the long outage began. The time is on its own clock. */
 type Body =
-  { readonly has: "not settled" } | { readonly has: "settled"; readonly at: Millis } | { readonly has: "read" };
+  | { readonly has: "not settled" }
+  | { readonly has: "settled"; readonly at: Millis }
+  | { readonly has: "read" };
 
 /** Another build may reach the same failure so much earlier. */
 const RECORDED_DRIFT: Millis = 1000;

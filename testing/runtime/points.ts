@@ -10,7 +10,17 @@
  * has emptied its file. `connected`: a server has accepted its session. `close`: it closes its session.
  */
 export type PointType =
-  "connected" | "close" | "request" | "written" | "read" | "event" | "idle" | "send" | "arrival" | "step" | "truncated";
+  | "connected"
+  | "close"
+  | "request"
+  | "written"
+  | "read"
+  | "event"
+  | "idle"
+  | "send"
+  | "arrival"
+  | "step"
+  | "truncated";
 
 export interface Passed {
   readonly type: PointType;

@@ -13,7 +13,10 @@ import { warning } from "../warnings/warning.ts";
 import type { Facts, Warning } from "../warnings/warning.ts";
 
 type GoalId =
-  `never-${"struck" | "reached" | "exercised" | "asserted"}` | "no-return" | "only-undefined" | "late-start";
+  | `never-${"struck" | "reached" | "exercised" | "asserted"}`
+  | "no-return"
+  | "only-undefined"
+  | "late-start";
 
 /** Something that should happen in at least one run. */
 export interface Goal {

@@ -3,7 +3,8 @@ import { useEffect, useState } from "preact/hooks";
 
 export type Address = {
   readonly [key in "at" | "view" | "hide" | "axis" | "search" | "theme" | "tab" | "scenario" | "bugs"]?:
-    string | undefined;
+    | string
+    | undefined;
 };
 export type Update = (change: Address) => void;
 

@@ -156,7 +156,9 @@ export class Probe implements Observer {
 
   #readMemory(server: Server, zxids: readonly number[]): void {
     const actor = this.#world.host(server.name).actor as
-      { database: Memory | undefined } | { state: Memory | undefined } | undefined;
+      | { database: Memory | undefined }
+      | { state: Memory | undefined }
+      | undefined;
     const { tree, sessions } = (actor && ("database" in actor ? actor.database : actor.state)) ?? {};
     this.#set(
       server,

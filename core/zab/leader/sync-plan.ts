@@ -44,7 +44,8 @@ export interface CommittedTxns {
  * - `snap`: a snapshot.
  */
 export type SyncPlan =
-  { readonly kind: "diff" | "disk" | "trunc"; readonly after: Zxid } | { readonly kind: "snap"; readonly why: string };
+  | { readonly kind: "diff" | "disk" | "trunc"; readonly after: Zxid }
+  | { readonly kind: "snap"; readonly why: string };
 
 export function planSync(facts: SyncFacts): SyncPlan {
   const { peer, last, committed } = facts;

@@ -84,7 +84,8 @@ export class Traffic implements ClientPackets {
   readonly #pings: KeepAlive[] = [];
   readonly #auths: Call[] = [];
   readonly #inFlight: (
-    Call | { readonly watches: Rearmed; readonly keepAlive: KeepAlive; readonly users: readonly string[] }
+    | Call
+    | { readonly watches: Rearmed; readonly keepAlive: KeepAlive; readonly users: readonly string[] }
   )[] = [];
   readonly #caller: Caller;
   readonly #fields: SessionFields;

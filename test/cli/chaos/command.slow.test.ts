@@ -95,35 +95,29 @@ fullTest.concurrent(
   },
 );
 
-test.concurrent(
-  "chaos: a command that fails without faults is reported as broken, and no fault is tried",
-  async (t) => {
-    const output = await invoke(t, CLIENT, `${CONNECT} process.exit(3)`).ends(1);
-    expect(output).toMatch(/without faults FAILED[^]*broken by itself/);
-    expect(output).not.toMatch(/seed 1 |Repeating/);
-  },
-);
+test.concurrent("chaos: a command that fails without faults is reported as broken, and no fault is tried", async (t) => {
+  const output = await invoke(t, CLIENT, `${CONNECT} process.exit(3)`).ends(1);
+  expect(output).toMatch(/without faults FAILED[^]*broken by itself/);
+  expect(output).not.toMatch(/seed 1 |Repeating/);
+});
 
-test.concurrent(
-  "chaos: a pass reports fault coverage, and warns of clients that never contended and writes beyond --span",
-  async (t) => {
-    const script = `
+test.concurrent("chaos: a pass reports fault coverage, and warns of clients that never contended and writes beyond --span", async (t) => {
+  const script = `
     const done = process.env.VIVARIUM_RUN_DIR + "/done";
     if (client === "client2") while (!fs.existsSync(done)) await sleep(20);
     ${CONNECT}
     for (const data of ["a", "b"]) await zk.setData("/", data).catch(() => {});
     await zk.close();
     fs.writeFileSync(done, "")`;
-    const output = await invoke(
-      t,
-      ["--clients", "2", "--runs", "1", "--span", "1", "--faults", "lost-reply", ...CLIENT],
-      script,
-    ).ends(0);
-    expect(output).toMatch(
-      /fault points: tried \d of 2 pairs[^]*4 of 8 points lay beyond --span[^]*the copies never contended/,
-    );
-  },
-);
+  const output = await invoke(
+    t,
+    ["--clients", "2", "--runs", "1", "--span", "1", "--faults", "lost-reply", ...CLIENT],
+    script,
+  ).ends(0);
+  expect(output).toMatch(
+    /fault points: tried \d of 2 pairs[^]*4 of 8 points lay beyond --span[^]*the copies never contended/,
+  );
+});
 
 fullTest.concurrent("chaos: an outage exposes a client that relies on its old session's node", async (t) => {
   const script = `for (;;) {

@@ -1,7 +1,7 @@
 /** Failing scenarios get small, and stay the failure that they were. */
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
-import { format, resolveConfig } from "prettier";
+import { format } from "oxfmt";
 import { expect, test } from "vitest";
 import type { MutantName } from "../../../core/mutants.ts";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
@@ -145,8 +145,8 @@ test("writeTest: the generated test type-checks, runs, and passes without the bu
   const options = { mutants: ["diff-when-absent"], seeds: 20, from: "../../../sim/index.ts" } as const;
   const violation = { invariant: "I6", what: "server3 applied 2:2 after 1:2, others after 2:1" };
   const text = writeTest(readScenario(readFileSync(file, "utf8")), violation, options);
-  const style = await resolveConfig(file);
-  await expect(await format(text, { ...style, parser: "typescript" })).toMatchFileSnapshot("found.test.ts");
+  const { code } = await format("found.test.ts", text, { printWidth: 120 });
+  await expect(code).toMatchFileSnapshot("found.test.ts");
 });
 
 test("writeTest: if a failure depends on the seed, the generated test tries several, with the same settings", () => {

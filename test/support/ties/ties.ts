@@ -17,7 +17,8 @@ export interface Edit {
 
 /** `violates` is the invariant that a run with the bug reports. */
 export type Bug = { readonly violates: string } & (
-  { readonly edits: readonly Edit[] } | { readonly mutant: MutantName }
+  | { readonly edits: readonly Edit[] }
+  | { readonly mutant: MutantName }
 );
 
 /** Almost any run with a fault reaches these, so they tie a scenario to no branch of its own. */

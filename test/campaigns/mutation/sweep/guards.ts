@@ -44,7 +44,7 @@ export function instrument(file: string, source: string, firstSlot: number) {
   const lineOf = (offset: number): number => source.slice(0, offset).split("\n").length;
 
   function add(node: Node, owner: string, slot: number, text: string): void {
-    // Prettier adds spaces and commas when it breaks a line.
+    // The formatter adds spaces and commas when it breaks a line.
     const key = `${owner}:${text.replace(/[\s,]/g, "")}`;
     repeats.set(key, (repeats.get(key) ?? 0) + 1);
     const id = `${file}:${owner}:${digest(key, String(repeats.get(key))).slice(0, 6)}`;
