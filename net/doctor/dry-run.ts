@@ -9,7 +9,7 @@ import { PeerActor } from "../../core/server/peer/peer.ts";
 import { StandaloneActor } from "../../core/server/standalone.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
-import type { Findings } from "../config/findings.ts";
+import { Findings } from "../config/findings.ts";
 import { runReadOnly, startConfig } from "../data/read-only-host.ts";
 import { isLocked } from "../system/directories.ts";
 
@@ -17,8 +17,29 @@ const LEAVE_RUNNING =
   ". But a server is running on this directory, and its memory may have the only copy of the data. Before you stop " +
   `it, run "vivarium status", and read ${cite("removedFiles")}`;
 
-/** Returns the recovered tree, if there is one. */
+const ATTEMPTS_MAX = 5;
+
+/**
+ * Returns the recovered tree, if there is one.
+ *
+ * A running server can fill a log's preallocated space between two reads, which looks like a hole before intact
+ * entries. Real damage stays at its offset, so a failed recovery is repeated until it fails twice in the same way.
+ */
 export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTree | undefined {
+  let previousError: string | undefined;
+  for (let attempt = 1; ; attempt++) {
+    const found = new Findings();
+    const tree = recoverOnce(config, found);
+    const [error] = found.messages("error");
+    if (error === undefined || error === previousError || attempt === ATTEMPTS_MAX) {
+      for (const { severity, message } of found.all) findings.add(severity, message);
+      return tree;
+    }
+    previousError = error;
+  }
+}
+
+function recoverOnce(config: ServeConfig, findings: Findings): DataTree | undefined {
   const where = config.where("dataDir");
   let finished = false;
   const fail = (reason: string): void => {

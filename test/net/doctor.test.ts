@@ -1,6 +1,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { PretendedFiles } from "../../net/data/pretended-files.ts";
 import { diagnose } from "../../net/doctor/doctor.ts";
 import { whyVolatile } from "../../net/doctor/volatile.ts";
 import { Site } from "./site.ts";
@@ -50,4 +51,29 @@ test("a directory elsewhere is volatile only if it is in memory, or leads into a
   expect(whyVolatile(directory)).toContain("is in the temporary directory");
   statfs.mockReturnValue({ type: 0x0102_1994 });
   expect(whyVolatile(directory)).toContain("in memory");
+});
+
+test("doctor reports a hole in a log only if the hole is still there at the next read", async () => {
+  const site = await new Site("preAllocSize=64").start();
+  const zk = await site.connect();
+  await zk.create("/unwritten", null);
+  await zk.close();
+  await site.server.stop();
+  const log = site.path("data/version-2/log.1");
+  const whole = fs.readFileSync(log);
+  const offset = whole.indexOf("/unwritten");
+  fs.writeFileSync(log, Buffer.from(whole).fill(0, offset, offset + 10));
+  expect((await diagnose(site.file, {})).ok).toBe(false);
+
+  // The write arrives after the first recovery, which has its own PretendedFiles.
+  // oxlint-disable-next-line typescript/unbound-method
+  const { read } = PretendedFiles.prototype;
+  const readers = new Set<PretendedFiles>();
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(PretendedFiles.prototype, "read").mockImplementation(function (this: PretendedFiles, ...request) {
+    readers.add(this);
+    if (readers.size > 1) fs.writeFileSync(log, whole);
+    return read.apply(this, request);
+  });
+  expect((await diagnose(site.file, {})).ok).toBe(true);
 });
