@@ -1,0 +1,160 @@
+/** The steps of docs/operate/membership.md for observers and addresses, and the doctor's step of upgrading.md. */
+import fs from "node:fs";
+import { describe, expect, test } from "vitest";
+import { digestId } from "../../core/auth/providers.ts";
+import { diagnose } from "../../net/doctor/doctor.ts";
+import { modeOf } from "../../real/servers/four-letter-word.ts";
+import { freePort } from "../../real/servers/free-port.ts";
+import { readPage } from "../docs/pages.ts";
+import { eventually, leaderFirst, Site, startAll } from "./site.ts";
+
+type Role = "participant" | "observer";
+
+const SUPER_USER = "super:secret";
+const RECONFIG = [
+  "reconfigEnabled=true",
+  "standaloneEnabled=false",
+  `DigestAuthenticationProvider.superDigest=${digestId(SUPER_USER, "SHA1")}`,
+];
+
+class Member extends Site {
+  readonly id: number;
+  role: Role = "participant";
+  readonly #settings: string;
+  #quorumAddress = "";
+  #clientAddress = "";
+
+  constructor(id: number, settings: readonly string[]) {
+    super("preAllocSize=64", ...settings);
+    this.id = id;
+    this.withId(id).withoutClientPort();
+    this.#settings = fs.readFileSync(this.file, "utf8");
+  }
+
+  get line(): string {
+    return `server.${this.id}=${this.#quorumAddress}:${this.role};${this.#clientAddress}`;
+  }
+
+  async takeNewAddress(): Promise<this> {
+    this.#quorumAddress = `127.0.0.1:${await freePort()}:${await freePort()}`;
+    this.#clientAddress = `127.0.0.1:${await freePort()}`;
+    return this;
+  }
+
+  configure(members: readonly Member[]): this {
+    this.write("zoo.cfg", this.#settings);
+    return this.add(...members.map(({ line }) => line));
+  }
+
+  async serve(members: readonly Member[]): Promise<void> {
+    await this.configure(members).start();
+    await eventually(async () => expect(modeOf(await this.word("srvr")), this.log).toBeDefined());
+  }
+}
+
+async function startWithData(settings: readonly string[]): Promise<Member[]> {
+  const members = await Promise.all([1, 2, 3].map((id) => new Member(id, settings).takeNewAddress()));
+  await startAll(members.map((member) => member.configure(members)));
+  const zk = await members[0]!.connect();
+  await zk.create("/kept", null);
+  await zk.close();
+  return members;
+}
+
+async function leaderOf(members: readonly Member[]): Promise<Member> {
+  return (await leaderFirst(members))[0] as Member;
+}
+
+async function restartOthers(members: readonly Member[], changed: Member): Promise<void> {
+  const leaderLast = (await leaderFirst(members)).toReversed() as Member[];
+  for (const member of leaderLast.filter((each) => each !== changed)) {
+    await member.server.stop();
+    await member.serve(members);
+  }
+}
+
+/** Adds or removes `changed`, so that `members` result. The page says to repeat the command if its reply is lost. */
+async function reconfig(members: readonly Member[], changed: Member): Promise<void> {
+  await eventually(async () => {
+    const zk = await members.find((member) => member !== changed)!.connect();
+    try {
+      await zk.addAuth("digest", SUPER_USER);
+      await zk.reconfig(members.includes(changed) ? { joining: [changed.line] } : { leaving: [changed.id] });
+    } finally {
+      await zk.close();
+    }
+  });
+}
+
+/** Each member has its role and the whole list, and commits a write to the node from before the change. */
+async function expectServed(members: readonly Member[]): Promise<void> {
+  for (const member of members) {
+    await eventually(async () => {
+      expect(modeOf(await member.word("srvr"))).toMatch(member.role === "observer" ? /observer/ : /leader|follower/);
+      const listed = (await member.word("conf")).match(/^server\..*$/gm);
+      expect(listed?.toSorted()).toEqual(members.map(({ line }) => line));
+      const zk = await member.connect();
+      await zk.setData("/kept", null);
+      await zk.close();
+    });
+  }
+}
+
+describe.each(["restarts", "reconfig"] as const)("changing members by %s", (method) => {
+  const settings = method === "reconfig" ? RECONFIG : [];
+  const tellOthers = method === "reconfig" ? reconfig : restartOthers;
+
+  async function changeRole(members: readonly Member[], member: Member, role: Role): Promise<void> {
+    member.role = role;
+    if (method === "restarts") {
+      await member.server.stop();
+      await member.serve(members);
+    }
+    await tellOthers(members, member);
+    await expectServed(members);
+  }
+
+  test("an observer is added and promoted, and the leader is demoted and removed", async () => {
+    const members = await startWithData(settings);
+    const added = await new Member(4, settings).takeNewAddress();
+    added.role = "observer";
+    members.push(added);
+    await added.serve(members);
+    await tellOthers(members, added);
+    await expectServed(members);
+
+    await changeRole(members, added, "participant");
+    const demoted = await leaderOf(members);
+    await changeRole(members, demoted, "observer");
+
+    const remaining = members.filter((member) => member !== demoted);
+    if (method === "restarts") await demoted.server.stop();
+    await tellOthers(remaining, demoted);
+    await expectServed(remaining);
+  });
+
+  test("the leader moves to another address", async () => {
+    const members = await startWithData(settings);
+    const moved = await leaderOf(members);
+    const others = members.filter((member) => member !== moved);
+    if (method === "reconfig") await reconfig(others, moved);
+    await moved.server.stop();
+    if (method === "reconfig") fs.renameSync(moved.path("data/version-2"), moved.path("old"));
+    await leaderFirst(others);
+    await moved.takeNewAddress();
+    await moved.serve(members);
+    await tellOthers(members, moved);
+    await expectServed(members);
+  });
+});
+
+test("doctor passes beside a running member, with the findings that upgrading.md shows", async () => {
+  const withoutNumbers = (line: string): string => line.replaceAll(/0x[\da-f]+|\d+/g, "N");
+  const shown = readPage("docs/operate/upgrading.md").match(/(note|warning) +zoo\.cfg.*/g)!;
+  for (const member of await startWithData(["admin.enableServer=false"])) {
+    const { ok, findings } = await diagnose(member.file, {});
+    const printed = findings.map(({ severity, message }) => withoutNumbers(severity.padEnd(8) + message));
+    expect(printed).toEqual(expect.arrayContaining(shown.map(withoutNumbers)));
+    expect(ok).toBe(true);
+  }
+});
