@@ -82,6 +82,8 @@ const READ_BUFFER = 256 * 1024;
 const TLS_HANDSHAKE = 0x16;
 /** OpenSSL's code for a peer that should have shown a certificate. */
 const NO_CERTIFICATE = "ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE";
+/** OpenSSL checks the issuers that it takes from the trust store only during a handshake. */
+const OWN_CHAIN_IS_WEAK: readonly (string | undefined)[] = ["ERR_SSL_CA_KEY_TOO_SMALL", "ERR_SSL_CA_MD_TOO_WEAK"];
 
 export class Tcp {
   readonly #events: TcpEvents;
@@ -359,6 +361,13 @@ export class Tcp {
     };
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {
       const reason = verificationError(socket);
+      if (OWN_CHAIN_IS_WEAK.includes(error.code))
+        return failed(
+          socket,
+          `this server's own certificate chain cannot be used: ${detailOf(error)}`,
+          true,
+          error.code,
+        );
       failed(socket, reason ?? detailOf(error), reason !== undefined || error.code === NO_CERTIFICATE, error.code);
     });
     server.on("secureConnection", (socket) => {

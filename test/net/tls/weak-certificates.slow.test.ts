@@ -46,3 +46,11 @@ test("the start and doctor name a server's own short key", async () => {
   await expect(site.start()).rejects.toThrow(cause);
   expect(JSON.stringify(await diagnose(site.file, {}))).toMatch(cause);
 });
+
+test("the log names the short key of a server's own CA", async () => {
+  const weakCa = issue("old", undefined, { isCa: true, keys: generateKeyPairSync("ec", { namedCurve: "prime192v1" }) });
+  const site = await siteWith(keyStoreOf([issue("own", weakCa)]), [weakCa]).start();
+  tls.connect({ host: "127.0.0.1", port: site.server.secureClientPort }).on("error", () => {});
+  await eventually(() => expect(site.log).toContain("TLS handshake failed"));
+  expect(site.log).toMatch(/warn TLS handshake failed.*own certificate chain.*ca key too small/);
+});
