@@ -281,7 +281,8 @@ export class TxnApplier {
     nodes.setDouble(n, MZXID, header.zxid);
     nodes.setDouble(n, MTIME, header.time);
     state.refreshDigest(n);
-    if (!this.#quotas.isEmpty) this.#quotas.onDataChanged(txn.path, lengthOf(txn.data) - Math.max(0, before));
+    if (state.isBelowZookeeper(n) || !this.#quotas.isEmpty)
+      this.#quotas.onDataChanged(txn.path, lengthOf(txn.data) - Math.max(0, before));
     this.#changed = n;
     if (listener !== NO_LISTENER) listener.nodeDataChanged(txn.path, header.zxid, n);
     return Code.OK;

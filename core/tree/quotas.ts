@@ -13,7 +13,10 @@ export const LIMITS = "/zookeeper_limits";
 export const STATS = "/zookeeper_stats";
 const UNLIMITED = -1;
 const LIMIT_KEYS = ["countHardLimit", "byteHardLimit", "count", "bytes"];
-/** Every write under a quota parses its stats node, so one that a client makes longer keeps only the usage. */
+/**
+ * Every write under a quota parses its stats node, so one that a client makes longer keeps only the usage. That holds
+ * without a limits node too, because a pending one is enough.
+ */
 const STATS_BYTES_MAX = 256;
 
 /** The numbers of a limits node. */
@@ -65,11 +68,10 @@ export class Quotas {
   }
 
   onDataChanged(path: string, bytesDelta: number): void {
-    const prefix = limitedPath(path, LIMITS) ?? limitedPath(path, STATS);
-    if (prefix !== undefined && this.limits.has(prefix)) {
-      if (path.endsWith(LIMITS)) this.#register(prefix);
-      else this.#shortenStats(prefix);
-    }
+    const limited = limitedPath(path, LIMITS);
+    if (limited !== undefined) this.#register(limited);
+    const counted = limitedPath(path, STATS);
+    if (counted !== undefined) this.#shortenStats(counted);
     this.#onUsageChanged(path, bytesDelta, 0);
   }
 
@@ -114,6 +116,8 @@ export class Quotas {
   setUp(): void {
     this.#prefixes = new PrefixMap();
     for (const path of this.#host.quotaPaths()) {
+      const counted = limitedPath(path, STATS);
+      if (counted !== undefined) this.#shortenStats(counted);
       const limited = limitedPath(path, LIMITS);
       if (limited === undefined) continue;
       this.#register(limited);
@@ -124,7 +128,6 @@ export class Quotas {
   #register(prefix: string): void {
     const n = this.#host.find(QUOTA_PATH + prefix + LIMITS);
     this.#prefixes.set(prefix, parseLimits(n === NO_NODE ? null : this.#host.dataOf(n)));
-    this.#shortenStats(prefix);
   }
 
   #shortenStats(prefix: string): void {

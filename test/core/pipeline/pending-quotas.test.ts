@@ -103,6 +103,15 @@ test("txns that a full disk has lost count no more", () => {
   expect([server.write(create("/a/b")), server.write(create("/a/c"))]).toEqual(["OK", "QUOTAEXCEEDED"]);
 });
 
+test("pending limits meet no long stats node, which each write would parse", () => {
+  const server = new Pipeline();
+  const stats = `${QUOTA}/zookeeper_stats`;
+  server.write(create(QUOTA), create(stats), set(stats, `${"a=1,".repeat(1000)}count=7,bytes=8`));
+  server.apply();
+  const { tree } = server.state;
+  expect(tree.data(tree.find(stats))).toEqual(bytesOf("count=7,bytes=8"));
+});
+
 test("without enforceQuota, no usage is predicted", () => {
   expect(new Pipeline(false).prepare.pending.quotas).toBeUndefined();
 });
