@@ -289,7 +289,12 @@ const MODEL: readonly KeyRow[] = [
   ),
   server("extendedTypesEnabled", "extendedTypesEnabled", flag, "allow TTL nodes"),
   server("emulate353TTLNodes", "emulate353TTLNodes", flag, "read TTL nodes as 3.5.3 wrote them"),
-  server("enforceQuota", "enforceQuota", flag, "reject writes that exceed a hard quota"),
+  server(
+    "enforceQuota",
+    "enforceQuota",
+    flag,
+    "reject a create or a change of length after which the usage would exceed a hard quota",
+  ),
   server(
     "znode.container.checkIntervalMs",
     "containerCheckInterval",

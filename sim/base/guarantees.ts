@@ -54,7 +54,8 @@ export const GUARANTEES: readonly Guarantee[] = [
       {
         id: "quotas",
         title: "Quotas that are nested or edited",
-        text: "A hard quota goes by the usage in its `zookeeper_stats` node, as on Apache. That number can be wrong if another quota is below it, if a client writes the node, or if the node is older than `zookeeper_limits`. Use the shell's `setquota` and `delquota`, which avoid all three.",
+        text: "A hard quota goes by the usage in its `zookeeper_stats` node, as on Apache. That number can be wrong if another quota is below it, if a client writes the node, or if the node is older than `zookeeper_limits`. Use the shell's `setquota` and `delquota`, which avoid all three. In a scenario, a wrong number is a violation.",
+        isNotGenerated: true,
       },
     ],
   },

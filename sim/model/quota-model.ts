@@ -7,9 +7,6 @@ import { parseQuota } from "../../core/tree/quotas.ts";
 
 export interface Node {
   readonly data: Uint8Array | null;
-  readonly version: number;
-  readonly czxid: number;
-  readonly pzxid: number;
 }
 interface Tree {
   readonly nodes: { get(path: string): Node | undefined; entries(): Iterable<readonly [string, Node]> };
@@ -35,33 +32,20 @@ export function dataOf(model: Tree, path: string, node: Node): Uint8Array | null
   return encodeUtf8(`count=${count},bytes=${bytes}`);
 }
 
-/** What the deepest hard quota at or above `path` says to a write that adds `growth`. */
-export function judgeQuota(model: Tree, path: string, growth: Usage): "fits" | "exceeds" | "undecided" {
+/** Whether the deepest quota at or above `path` has a hard limit that refuses a write which adds `growth`. */
+export function exceedsQuota(model: Tree, path: string, growth: Usage): boolean {
   for (let end = path.length; end > 0; end = path.lastIndexOf("/", end - 1)) {
     const limited = path.slice(0, end);
     const limits = model.nodes.get(QUOTAS + limited + LIMITS);
     if (limits === undefined) continue;
-    const stats = model.nodes.get(QUOTAS + limited + STATS);
-    if (stats === undefined) return "fits";
+    if (model.nodes.get(QUOTAS + limited + STATS) === undefined) return false;
     const hard = parseQuota(limits.data);
-    const limit = { count: hard.get("countHardLimit") ?? -1, bytes: hard.get("byteHardLimit") ?? -1 };
-    const kinds = (["count", "bytes"] as const).filter((kind) => limit[kind] >= 0 && growth[kind] !== 0);
-    if (kinds.length === 0) return "fits";
-    if (!hasTrueUsage(model, limited, stats)) return "undecided";
     const used = usageOf(model, limited);
-    return kinds.some((kind) => used[kind] + growth[kind] > limit[kind]) ? "exceeds" : "fits";
+    const exceeds = (kind: keyof Usage, limit = -1): boolean =>
+      limit >= 0 && growth[kind] !== 0 && used[kind] + growth[kind] > limit;
+    return exceeds("count", hard.get("countHardLimit")) || exceeds("bytes", hard.get("byteHardLimit"));
   }
-  return "fits";
-}
-
-/**
- * A stats node has the true usage if it was created last, no client has written it, and no quota is below it. Otherwise
- * it depends on when the leader loaded its snapshot (limit: quotas).
- */
-function hasTrueUsage({ nodes }: Tree, limited: string, stats: Node): boolean {
-  const directory = QUOTAS + limited;
-  const below = [...nodes.entries()].filter(([path]) => path.startsWith(`${directory}/`));
-  return below.length === 2 && stats.version === 0 && nodes.get(directory)?.pzxid === stats.czxid;
+  return false;
 }
 
 function usageOf(model: Tree, top: string): Usage {

@@ -13,7 +13,7 @@ import { ACLS, bytesOf, idOf } from "../workload/encode.ts";
 import type { CreateStep, MultiStep, Request, SetDataStep } from "../workload/steps.ts";
 import { explainReconfig } from "./config-model.ts";
 import type { Node } from "./quota-model.ts";
-import { judgeQuota } from "./quota-model.ts";
+import { exceedsQuota } from "./quota-model.ts";
 import type { TreeModel } from "./tree-model.ts";
 import { formatAcl, parentOf } from "./tree-model.ts";
 import { hasClass } from "../workload/steps.ts";
@@ -35,6 +35,7 @@ export function mayDo(
 
 /** The fields of a node that the rules use. A multi's later parts see the changes of its earlier ones. */
 interface NodeView extends Node {
+  readonly version: number;
   readonly aversion: number;
   readonly cversion: number;
   readonly childCount: number;
@@ -53,8 +54,6 @@ export interface Rules {
 
 export interface Expected {
   readonly err: number;
-  /** QUOTAEXCEEDED is also acceptable, because the quota's usage is undecided. */
-  readonly mayExceed?: boolean;
   readonly path?: string;
 }
 
@@ -70,18 +69,14 @@ class RequestModel {
   readonly #users: readonly string[];
   readonly #changed: Map<string, NodeView | undefined> = new Map();
   readonly #rules: Rules;
-  /** Stands for the zxid of the current part. It orders the parts after the tree's txns, and among themselves. */
-  #position: number;
 
   constructor(model: TreeModel, users: readonly string[], rules: Rules) {
     this.#model = model;
     this.#users = users;
     this.#rules = rules;
-    this.#position = model.lastZxid;
   }
 
   expect(part: MultiStep | (Request & { readonly op: "setACL" })): Expected {
-    this.#position++;
     switch (part.op) {
       case "create":
         return this.#create(part);
@@ -114,25 +109,13 @@ class RequestModel {
     if (this.#view(whole) !== undefined) return { err: Code.NODEEXISTS };
     if (parent.ephemeral) return { err: Code.NOCHILDRENFOREPHEMERALS };
     const data = bytesOf(step.data);
-    const quota = this.#quota(whole, 1, data?.length ?? 0);
-    if (quota === "exceeds") return { err: Code.QUOTAEXCEEDED };
+    if (this.#exceedsQuota(whole, 1, data?.length ?? 0)) return { err: Code.QUOTAEXCEEDED };
     const { childCount, cversion } = parent;
-    const pzxid = this.#position;
-    this.#changed.set(parentPath, { ...parent, childCount: childCount + 1, cversion: cversion + 1, pzxid });
+    this.#changed.set(parentPath, { ...parent, childCount: childCount + 1, cversion: cversion + 1 });
     const acl = aclOf(step, this.#users);
     const ephemeral = mode.startsWith("ephemeral");
-    this.#changed.set(whole, {
-      data,
-      czxid: pzxid,
-      pzxid,
-      version: 0,
-      aversion: 0,
-      cversion: 0,
-      childCount: 0,
-      acl,
-      ephemeral,
-    });
-    return { err: Code.OK, path: whole, mayExceed: quota === "undecided" };
+    this.#changed.set(whole, { data, version: 0, aversion: 0, cversion: 0, childCount: 0, acl, ephemeral });
+    return { err: Code.OK, path: whole };
   }
 
   #delete(path: string, version = -1): Expected {
@@ -145,7 +128,7 @@ class RequestModel {
     if (node === undefined) return { err: Code.NONODE };
     if (version !== -1 && version !== node.version) return { err: Code.BADVERSION };
     if (node.childCount > 0) return { err: Code.NOTEMPTY };
-    this.#changed.set(parentPath, { ...parent, childCount: parent.childCount - 1, pzxid: this.#position });
+    this.#changed.set(parentPath, { ...parent, childCount: parent.childCount - 1 });
     this.#changed.set(path, undefined);
     return SUCCESS;
   }
@@ -157,21 +140,21 @@ class RequestModel {
     if (expected.err !== Code.OK && expected.err !== Code.BADVERSION) return expected;
     const node = this.#view(path)!;
     const data = bytesOf(step.data);
-    const quota = this.#quota(path, 0, (data?.length ?? 0) - (node.data?.length ?? 0));
-    if (quota === "exceeds") return { err: Code.QUOTAEXCEEDED };
+    const growth = (data?.length ?? 0) - (node.data?.length ?? 0);
+    if (this.#exceedsQuota(path, 0, growth)) return { err: Code.QUOTAEXCEEDED };
     if (expected.err === Code.OK) this.#changed.set(path, { ...node, data, version: node.version + 1 });
-    return { mayExceed: quota === "undecided", ...expected };
+    return expected;
   }
 
-  #quota(path: string, count: number, bytes: number): ReturnType<typeof judgeQuota> {
-    if (!this.#rules.enforceQuota) return "fits";
+  #exceedsQuota(path: string, count: number, bytes: number): boolean {
+    if (!this.#rules.enforceQuota) return false;
     const { nodes } = this.#model;
     const changed = this.#changed;
     function* entries(): Generator<readonly [string, Node]> {
       for (const entry of nodes) if (!changed.has(entry[0])) yield entry;
       for (const [at, node] of changed) if (node !== undefined) yield [at, node];
     }
-    return judgeQuota({ nodes: { get: (at) => this.#view(at), entries } }, path, { count, bytes });
+    return exceedsQuota({ nodes: { get: (at) => this.#view(at), entries } }, path, { count, bytes });
   }
 
   #setAcl({ path, acl, version = -1 }: Request & { readonly op: "setACL" }): Expected {
@@ -258,7 +241,6 @@ function explainPart(
   users: readonly string[],
 ): string | undefined {
   const err = txn.type === OpCode.error ? txn.err : Code.OK;
-  if (err === Code.QUOTAEXCEEDED && expected.mayExceed === true) return undefined;
   if (err !== expected.err) return `returned ${codeName(err)}, expected ${codeName(expected.err)}`;
   if (txn.type === OpCode.error) return undefined;
   if (request.op !== "create" && txn.type !== OpCode[request.op]) return `is a ${opName(txn.type)} transaction`;
