@@ -12,8 +12,11 @@ import { released } from "../released.ts";
 
 /** Shorter txns share the chunks of a `ByteArena`. */
 const LARGE_FROM = 16 * 1024;
-/** The spare buffers together. One buffer may have a quarter of this. */
-export const SPARE_BYTES_MAX: number = 32 * 1024 * 1024;
+/**
+ * The spare buffers together. One buffer may have an eighth of this. Values of mixed lengths keep spares of some forty
+ * sizes, which must leave room for those of the host's writes.
+ */
+export const SPARE_BYTES_MAX: number = 64 * 1024 * 1024;
 /** A spare that was not needed for a whole period of so many milliseconds is dropped. */
 export const TRIM_PERIOD: number = 2000;
 
@@ -93,7 +96,7 @@ export class BufferPool {
   give(buffer: Uint8Array): void {
     const size = buffer.length;
     released?.(buffer, 0, size);
-    if (size === 0 || size > SPARE_BYTES_MAX / 4 || this.#spareBytes + size > SPARE_BYTES_MAX) return;
+    if (size === 0 || size > SPARE_BYTES_MAX / 8 || this.#spareBytes + size > SPARE_BYTES_MAX) return;
     this.#spareBytes += size;
     const spares = this.#spares.get(size);
     if (spares === undefined) this.#spares.set(size, { buffers: [buffer], unused: 0 });

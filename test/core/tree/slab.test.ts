@@ -83,7 +83,7 @@ test("slab allocator: a large value that changes its length reuses the pool's bu
 test("slab allocator: the spares of a burst are bounded, and dropped after it", () => {
   const pool = new BufferPool();
   const slab = Object.assign(new Slab(), { pool });
-  const blocks = Array.from({ length: 50 }, () => slab.resize(slab.allocate(1), 1, 2 ** 20));
+  const blocks = Array.from({ length: 70 }, () => slab.resize(slab.allocate(1), 1, 2 ** 20));
   for (const block of blocks) slab.free(block);
   expect(pool.spareBytes).toBe(SPARE_BYTES_MAX);
   for (const now of [0, TRIM_PERIOD]) pool.endEvent(now);
