@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { availableParallelism, tmpdir, totalmem } from "node:os";
 import path from "node:path";
+import v8 from "node:v8";
 import { defineConfig, type Plugin } from "vitest/config";
 import { tuneForSimulations } from "./cli/workers/v8-flags.ts";
 import { LongTests } from "./test/support/long-tests.ts";
@@ -8,6 +9,10 @@ import { checkPaths, isolateEnvironment, workersFor } from "./test/support/machi
 
 // The tests run in threads of this process, and most of their time goes to simulations.
 tuneForSimulations();
+// Optimizing a function that only a few tests call costs more time than it saves.
+v8.setFlagsFromString(
+  process.versions.node.startsWith("20.") ? "--interrupt-budget=400000" : "--invocation-count-for-turbofan=30000",
+);
 
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");

@@ -73,7 +73,7 @@ testWith("POSIX signals").each([
   ["check FILE", undefined],
   ["check FILE --html FILE.html", READ],
   ["replay FILE", undefined],
-  ["replay FILE 1", "{"],
+  ["replay FILE two-leaders", "{"],
   ["replay FILE", '{ "phases": [], "phases": [] }'],
   ["replay 1 --save FILE", "mine"],
   ["shrink FILE --seconds 1 --out FILE.d", FAILURE],
