@@ -62,7 +62,7 @@ export class PendingChanges {
   /** The tree digest once everything pending is applied. */
   digest: AdHash;
   /** Undefined unless hard quotas are enforced. */
-  quotas: PendingQuotas | undefined;
+  quotas: PendingQuotas | undefined = undefined;
   readonly #totals: Totals;
   readonly #limits: Limits;
 
@@ -71,7 +71,7 @@ export class PendingChanges {
     this.#totals = stats.totals;
     this.#tree = tree;
     this.#digestEnabled = config.digestEnabled;
-    this.quotas = config.enforceQuota && !bugs.quotaIgnoresPending ? new PendingQuotas(tree) : undefined;
+    if (config.enforceQuota && !bugs.quotaIgnoresPending) this.quotas = new PendingQuotas(tree);
     this.digest = tree.treeDigest.copy();
   }
 

@@ -16,7 +16,10 @@ const NEW_VOTERS = {
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "handover-drops-the-report-of-a-new-voter": {
-    bug: patch("R4", "core/server/peer/lifecycle.js", "this.rejoin.joined.hasNews = true;", ""),
+    bug: patch("R4", "core/server/peer/lifecycle.js", "joined.hasNews = «true»", "this.rejoin.joined.hasNews"),
+  },
+  "quota-counts-a-pending-write-as-growth": {
+    bug: patch("data model", "core/pipeline/prepare.js", "bugs.growthIgnoresPending", "true"),
   },
   "session-id-repeats-after-clock-step": {
     bug: patch("Z1", "core/server/standalone.js", "this.#parts.sessionIdOffset", "0"),
@@ -246,9 +249,6 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   },
   "all-voters-start-anew-in-an-earlier-epoch": {
     bug: patch("L1", "sim/checkers/waivers/tracker.js", "(holders ?? []).length === 0", "holders === undefined"),
-  },
-  "quota-counts-a-pending-write-as-growth": {
-    bug: patch("data model", "sim/model/request-model.js", "growth === 0", "false"),
   },
   "snapshot-is-repeated-after-a-repair": {
     bug: patch("F10", "sim/checkers/early-snapshots.js", "own.resumedAt === servers.world.now", "false"),
