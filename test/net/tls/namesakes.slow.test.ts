@@ -74,7 +74,9 @@ function member(trusted: readonly Issued[] | string, protocol = "TLSv1.3", own =
       const port = await listen(tls.createServer(identity, (socket) => socket.on("error", () => {}).end()));
       const socket = dialler.connect("127.0.0.1", port);
       socket.on("secureConnect", () => (report(ACCEPTED), socket.destroy()));
-      socket.on("error", (error: NodeJS.ErrnoException) => report(error.code!));
+      socket.on("error", (error: NodeJS.ErrnoException) =>
+        report(error.code === "UNSPECIFIED" ? error.message : error.code!),
+      );
     }
     return verdict;
   }
@@ -99,7 +101,7 @@ const CASES: [string, Case, string][] = [
   ["another purpose", { leaf: { onlyFor: "codeSigning" } }, "INVALID_PURPOSE"],
   ["a CA for another purpose", { ca: { onlyFor: "codeSigning" } }, "INVALID_PURPOSE"],
   ["an issuer that is no CA", { middle: { isCa: false } }, "INVALID_PURPOSE"],
-  ["a name outside the constraints", { ca: { permits: "127.0.0.9" } }, "UNSPECIFIED"],
+  ["a name outside the constraints", { ca: { permits: "127.0.0.9" } }, "permitted subtree violation"],
   ["too long a path", { ca: { pathLength: 0 }, middle: {} }, "PATH_LENGTH_EXCEEDED"],
   ["another host", { leaf: { address: "127.0.0.9" } }, "ERR_TLS_CERT_ALTNAME_INVALID"],
 ];
