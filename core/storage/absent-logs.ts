@@ -30,5 +30,6 @@ export function* findAbsentLogs(io: DiskIo, files: HistoryFiles, damage: DamageE
 /** Whether a log has appeared since the start. */
 export function* haveLogsAppeared(io: DiskIo, { superseded }: AbsentLogs): DiskJob<boolean> {
   const { logs } = yield* listHistory(io);
-  return logs.some(({ file }) => !superseded.includes(file));
+  const known = new Set(superseded);
+  return logs.some(({ file }) => !known.has(file));
 }

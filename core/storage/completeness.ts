@@ -34,13 +34,15 @@ export function* checkComplete(io: DiskIo, config: ServerConfig, files: Layout, 
   if (isEmpty) return yield* checkEmpty(io, config, files);
   if (loaded !== undefined && replay.jumps.length === 0) return;
   const spans = yield* Lineage.spansIn(io, files.data);
-  if (loaded === undefined) checkBeginning(config, marksIn(files.data), spans, replay.firstReplayed!);
-  const gaps = replay.jumps.filter((jump) => hasLostTxns(config, files, spans, jump));
+  const marks = marksIn(files.data);
+  if (loaded === undefined) checkBeginning(config, marks, spans, replay.firstReplayed!);
+  const records = { spans, marks, wasMember: wasMemberLast(files.data) };
+  const gaps = replay.jumps.filter((jump) => hasLostTxns(config, records, jump));
   const cut = gaps.find((gap) => !mayKeepLaterTxns(config, spans, history, gap));
   if (cut !== undefined) throw cut.report;
   const [gap] = gaps;
   if (gap === undefined) return;
-  const before = marksIn(files.data).filter(({ zxid }) => zxid < gap.zxid);
+  const before = marks.filter(({ zxid }) => zxid < gap.zxid);
   throw new GapInMarksOnly(
     gap.report.message,
     { kind: "files", files: before.map(({ file }) => file) },
@@ -77,15 +79,22 @@ function checkBeginning(config: ServerConfig, marks: readonly Mark[], spans: Spa
   );
 }
 
-function hasLostTxns(config: ServerConfig, { data }: Layout, spans: Spans, { last, zxid }: Jump): boolean {
+/** What the small files record about the history. */
+interface Records {
+  readonly spans: Spans;
+  readonly marks: readonly Mark[];
+  readonly wasMember: boolean;
+}
+
+function hasLostTxns(config: ServerConfig, { spans, marks, wasMember }: Records, { last, zxid }: Jump): boolean {
   if (hasTxnsBetween(spans, last, zxid, config.ensemble?.initialCounter ?? 0)) return true;
   if (epochOf(last) !== epochOf(zxid)) return false;
   // A member's marks say nothing about gaps, because its leader may have been Apache's.
   const isOfStandalone =
     epochOf(zxid) === 0 ||
     counterOf(spanOf(spans, zxid)?.from ?? ZXID_ZERO) > 0 ||
-    (config.ensemble === undefined && !wasMemberLast(data));
-  return isOfStandalone && config.forceSync !== false && isGapMarked(marksIn(data), last, zxid);
+    (config.ensemble === undefined && !wasMember);
+  return isOfStandalone && config.forceSync !== false && isGapMarked(marks, last, zxid);
 }
 
 /** A standalone server in a member's directory leaves only a line break in the list of joined voters. */

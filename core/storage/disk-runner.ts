@@ -69,6 +69,7 @@ export class DiskIo implements RunningJob {
   wakeAt: Millis = Infinity;
   readonly #owners: Map<DiskOp, DiskIo>;
   readonly #arrived = new Map<DiskOp, DiskOutcome>();
+  #lastArrived: DiskOp | undefined;
   #job: DiskJob | undefined;
 
   constructor(cx: Context, owners: Map<DiskOp, DiskIo>, job: (io: DiskIo) => DiskJob) {
@@ -100,10 +101,13 @@ export class DiskIo implements RunningJob {
   /** Waits for all of `ops`. Throws as soon as one fails in a way that `isFatal` accepts. */
   *outcomes(ops: readonly DiskOp[], isFatal: (error: DiskError) => boolean = () => false): DiskJob<DiskOutcome[]> {
     for (const op of ops) this.track(op);
-    for (let waiting = ops; waiting.length > 0;) {
-      for (const op of waiting) throwIf(this.#arrived.get(op), isFatal);
-      waiting = waiting.filter((op) => !this.isDone(op));
-      if (waiting.length > 0) yield;
+    for (const op of ops) throwIf(this.#arrived.get(op), isFatal);
+    const waiting = new Set(ops.filter((op) => !this.isDone(op)));
+    // There may be an operation for each file, so an event looks only at the one that it has delivered.
+    while (waiting.size > 0) {
+      yield;
+      const op = this.#lastArrived;
+      if (op !== undefined && waiting.delete(op)) throwIf(this.#arrived.get(op), isFatal);
     }
     const outcomes: DiskOutcome[] = [];
     for (const op of ops) outcomes.push(yield* this.outcome(op));
@@ -141,6 +145,7 @@ export class DiskIo implements RunningJob {
 
   deliver(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
     this.#arrived.set(op, outcome);
+    this.#lastArrived = op;
     this.#resume(cx);
   }
 

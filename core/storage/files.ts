@@ -104,9 +104,31 @@ export function logsIn(entries: readonly FileEntry[]): LogFile[] {
  * Several may have the same zxid in their names, such as a log and a copy of it; any of them may be the longest.
  */
 export function logsFrom(logs: readonly LogFile[], zxid: Zxid): LogFile[] {
-  let first = 0;
-  for (let i = 1; i < logs.length; i++) if (logs[i]!.zxid <= zxid && logs[i]!.zxid > logs[first]!.zxid) first = i;
-  return logs.slice(first);
+  return logs.slice(firstLogFrom(logs, zxid));
+}
+
+/** The index at which {@link logsFrom} begins. */
+export function firstLogFrom(logs: readonly LogFile[], zxid: Zxid): number {
+  const newest = logs[countWhile(logs, (log) => log.zxid <= zxid) - 1];
+  return newest === undefined ? 0 : countWhile(logs, (log) => log.zxid < newest.zxid);
+}
+
+/** Of `snapshots` (newest first), the zxid of the oldest one after `zxid`. Infinity if there is none. */
+export function snapshotAfter(snapshots: readonly SnapshotFile[], zxid: number): number {
+  return snapshots[countWhile(snapshots, (snapshot) => snapshot.zxid > zxid) - 1]?.zxid ?? Infinity;
+}
+
+/** A binary search. The `files` for which `holds` is true must come first. */
+export function countWhile<File>(files: readonly File[], holds: (file: File) => boolean): number {
+  let low = 0;
+  let high = files.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const file = files[middle];
+    if (file !== undefined && holds(file)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 const COMPRESSED_LOG = /(^|\/)log\.[0-9a-f]+\.([^/]*\.)?(t?gz|bz2|xz|zstd?|lz(4|ma|o)?|br|7z|zip|Z|snappy)$/;

@@ -67,11 +67,11 @@ export function checkMarks(
   last: Zxid,
 ): void {
   // A purge may have removed the marked log. Replay notices a gap before a later log, unless that one is empty.
-  const accountsFor = (marked: Zxid, log: LogFile): boolean =>
-    emptyLogs.includes(log) ? log.zxid > marked && log.zxid <= last + 1 : log.zxid >= marked;
-  const unmet = marksIn(data).filter(
-    ({ zxid, isOfLog }) => last < zxid || (isOfLog && !logs.some((log) => accountsFor(zxid, log))),
-  );
+  const empty = new Set(emptyLogs);
+  const newestWithTxn = logs.findLast((log) => !empty.has(log))?.zxid ?? -1;
+  const newestEmpty = logs.findLast((log) => empty.has(log) && log.zxid <= last + 1)?.zxid ?? -1;
+  const isAccountedFor = (marked: Zxid): boolean => newestWithTxn >= marked || newestEmpty > marked;
+  const unmet = marksIn(data).filter(({ zxid, isOfLog }) => last < zxid || (isOfLog && !isAccountedFor(zxid)));
   const [mark] = unmet.toSorted((a, b) => b.zxid - a.zxid);
   if (mark === undefined) return;
   const had = mark.isOfLog

@@ -24,7 +24,7 @@ import { hasChangeAfter } from "../tree/data-age.ts";
 import { DAMAGED_AT, DamageError, GapBetweenLogs } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
-import { SNAPSHOT_DIRECTORY, displayName, isCompressedLog, largerThanAllowed } from "./files.ts";
+import { SNAPSHOT_DIRECTORY, displayName, isCompressedLog, largerThanAllowed, snapshotAfter } from "./files.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
 import { progressLog } from "./progress.ts";
 import type { SnapshotDigest } from "./snapshot-reader.ts";
@@ -115,6 +115,8 @@ export class LogReplay {
   readonly #committed: Deque<LoggedTxn> = new Deque();
   readonly #entryReader: Reader;
   readonly #planted: TxnRewrite | undefined;
+  /** Newest first. */
+  readonly #mustReach: readonly SnapshotFile[];
   #index = 0;
   #reader: TxnLogReader | undefined;
   /** The snapshot's digest. It is compared when replay reaches its zxid; before that the tree is fuzzy, and none is. */
@@ -132,6 +134,7 @@ export class LogReplay {
   constructor(config: ServerConfig, input: ReplayInput) {
     this.#config = config;
     this.#input = input;
+    this.#mustReach = input.mustReach.toSorted((a, b) => b.zxid - a.zxid);
     this.#planted = plantedReplay(input.bugs);
     this.#limits = limitsOf(config);
     this.#lengthMax = config.juteMaxBuffer + config.juteMaxBufferExtra;
@@ -279,14 +282,13 @@ export class LogReplay {
    */
   #checkOrder(zxid: Zxid, { entryCount }: TxnLogReader): void {
     const last = this.#lastZxid;
-    const { mustReach, incomplete } = this.#input;
-    if (mustReach.some((one) => one.zxid > last && one.zxid < zxid)) throw this.#gapAt(last, zxid);
-    if (incomplete.some((one) => one.zxid > last && one.zxid < zxid) && !this.#suspectGap?.isBetweenFiles)
+    const skips = zxid > last + 1;
+    if (skips && snapshotAfter(this.#mustReach, last) < zxid) throw this.#gapAt(last, zxid);
+    if (skips && snapshotAfter(this.#input.incomplete, last) < zxid && !this.#suspectGap?.isBetweenFiles)
       this.#suspectGap = { report: this.#gapAt(last, zxid), isBetweenFiles: true };
     const follows = this.txnsReplayed > 0 || this.#input.followsSnapshot;
-    if (zxid > last + 1 && entryCount === 1 && follows)
-      this.jumps.push({ last, zxid, report: this.#gapAt(last, zxid) });
-    if (zxid > last + 1 && epochOf(zxid) === epochOf(last) && follows) {
+    if (skips && entryCount === 1 && follows) this.jumps.push({ last, zxid, report: this.#gapAt(last, zxid) });
+    if (skips && epochOf(zxid) === epochOf(last) && follows) {
       this.#holes++;
       if (!this.#suspectGap?.isBetweenFiles) {
         this.#suspectGap = { report: this.#gapAt(last, zxid), isBetweenFiles: entryCount === 1 };

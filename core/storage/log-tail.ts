@@ -19,7 +19,7 @@ import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
-import { LOG_DIRECTORY, displayName, logsFrom, logsIn } from "./files.ts";
+import { LOG_DIRECTORY, displayName, logsFrom, logsIn, snapshotAfter } from "./files.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import type { LoggedTxn } from "./log-replay.ts";
@@ -158,6 +158,6 @@ export class LogTail {
   #isNext(last: Zxid, zxid: Zxid): boolean {
     if (zxid === nextZxid(last)) return true;
     if (epochOf(zxid) <= epochOf(last) || counterOf(zxid) !== 1 || this.hasTxnsBetween(last, zxid)) return false;
-    return !this.#snapshots.some((snapshot) => snapshot.zxid > last && snapshot.zxid < zxid);
+    return snapshotAfter(this.#snapshots, last) >= zxid;
   }
 }

@@ -88,7 +88,7 @@ function* removeKept(
   for (const { kind, time, files, bytes } of sets) {
     if (isAbandoned?.() === true) return;
     yield* io.remove(files);
-    removed.push(...files);
+    for (const file of files) removed.push(file);
     io.cx.facts.log("info", "removed kept files beyond their size limit", { names: `${kind}-${time}-*`, bytes });
   }
 }

@@ -213,7 +213,8 @@ function* makeDurable(io: DiskIo, config: ServerConfig, logs: readonly LogFile[]
     });
     ops.push(cx.remove(file));
   }
-  const newest = logs.findLast((log) => !empty.includes(log));
+  const withoutTxn = new Set(empty);
+  const newest = logs.findLast((log) => !withoutTxn.has(log));
   if (newest !== undefined) ops.push(cx.sync(newest.file));
   yield* complete(io, [...ops, cx.syncDirectory(LOG_DIRECTORY), cx.syncDirectory(SNAPSHOT_DIRECTORY)]);
 }

@@ -6,6 +6,7 @@
 import path from "node:path";
 import type { Actor, DiskOp, DiskOutcome, Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
+import { Deque } from "../../core/base/deque.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
@@ -53,8 +54,8 @@ export function runReadOnly(
   options: ReadOnlyOptions,
 ): void {
   const { facts = NO_FACTS, changes = noChanges(), halt = () => {}, isFinished } = options;
-  const outcomes: [DiskOp, DiskOutcome][] = [];
-  const done: Done = (...outcome) => void outcomes.push(outcome);
+  const outcomes = new Deque<[DiskOp, DiskOutcome]>();
+  const done: Done = (...outcome) => outcomes.push(outcome);
   const sink = { ...readOnlySink(config, changes, done, halt), ...options.writes?.(done) };
   drawHashKey();
   useNativeChecksums();

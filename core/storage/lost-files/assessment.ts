@@ -47,7 +47,8 @@ export interface Assessment {
 
 export function assess({ files, directories }: Inspection, needs: Needs): Assessment {
   const own = files.filter(({ state }) => state !== "unknown");
-  const base = snapshotsIn(entriesFor(own)).find(({ file }) => !needs.skipped.includes(file));
+  const skipped = new Set(needs.skipped);
+  const base = snapshotsIn(entriesFor(own)).find(({ file }) => !skipped.has(file));
   const needed = neededFiles(own, base, needs);
   const read = needs.isDamaged ? new Set<FileName>() : filesOfRestart(files, base?.zxid ?? -1, needs);
   const losses: Change[] = [];

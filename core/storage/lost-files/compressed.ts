@@ -21,7 +21,8 @@ export class CompressedFiles {
     const unknown = files.flatMap(({ file, state }) => (state === "unknown" ? file : []));
     this.#snapshots = new Set(unknown.filter((file) => copies.has(file) || this.#snapshots.has(file)));
 
-    const present = entriesFor(files.filter(({ file, state }) => state !== "removed" && !skipped.includes(file)));
+    const unloadable = new Set(skipped);
+    const present = entriesFor(files.filter(({ file, state }) => state !== "removed" && !unloadable.has(file)));
     const read = logsFrom(logsIn(present), ((snapshotsIn(present)[0]?.zxid ?? -1) + 1) as Zxid);
     this.blockingLog = read.find(({ file }) => isCompressedLog(file))?.file;
     const logs = unknown.filter(isCompressedLog).map((file) => file.split(".", 2).join("."));

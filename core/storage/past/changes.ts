@@ -4,6 +4,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import type { SubTxn, Txn } from "../../protocol/txns.ts";
 import { isAtOrBelow } from "../../tree/paths.ts";
+import { countWhile } from "../files.ts";
 import type { Moment, PastFiles } from "./files.ts";
 import { decode, follows, load, loggedFrom } from "./files.ts";
 
@@ -79,8 +80,8 @@ class Owners {
   readonly #pathsOf = new Map<SessionId, Set<string>>();
   /** The sessions that began within the logs. */
   readonly #opened = new Set<SessionId>();
-  /** Newest first. */
-  #snapshots: PastFiles["snapshots"];
+  /** The index of the snapshot that is tried next, from the oldest on. -1 once one has loaded. */
+  #next: number;
   /** From here on, all ephemeral nodes are known. */
   #knownFrom: number = Infinity;
 
@@ -89,16 +90,19 @@ class Owners {
     this.#files = files;
     this.#root = root;
     // The snapshot that a log continues may be named after the last txn of an earlier epoch.
-    const base = files.snapshots.find(({ zxid }) => zxid <= after)?.zxid ?? 0;
+    const { snapshots } = files;
+    const base = snapshots[countWhile(snapshots, ({ zxid }) => zxid > after)]?.zxid ?? 0;
     const isEpochStart = after % 2 ** 32 === 0;
-    this.#snapshots = files.snapshots.filter(({ zxid }) => zxid >= (isEpochStart ? base : after));
+    this.#next = countWhile(snapshots, ({ zxid }) => zxid >= (isEpochStart ? base : after)) - 1;
   }
 
   /** Called before each txn. */
   reach(zxid: Zxid): void {
-    for (let next = this.#snapshots.at(-1); next !== undefined && next.zxid < zxid; next = this.#snapshots.at(-1)) {
+    while (this.#next >= 0) {
+      const next = this.#files.snapshots[this.#next];
+      if (next === undefined || next.zxid >= zxid) return;
       const { tree, reader } = load(this.#files, next) ?? {};
-      this.#snapshots = tree === undefined ? this.#snapshots.slice(0, -1) : [];
+      this.#next = tree === undefined ? this.#next - 1 : -1;
       if (tree === undefined) continue;
       this.#knownFrom = Math.max(next.zxid, reader?.writtenUntil ?? 0);
       for (const session of tree.sessionsWithEphemerals())

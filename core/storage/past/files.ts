@@ -13,7 +13,7 @@ import { readTxnEntry } from "../../protocol/txns.ts";
 import { StorageError } from "../disk-runner.ts";
 import { emptyTree } from "../empty-tree.ts";
 import type { SnapshotFile } from "../files.ts";
-import { logsFrom } from "../files.ts";
+import { firstLogFrom, snapshotAfter } from "../files.ts";
 import type { Spans } from "../lineage.ts";
 import { hasTxnsBetween } from "../lineage.ts";
 import type { HistoryFiles } from "../listing.ts";
@@ -61,7 +61,8 @@ const TIME_OFFSET = 20;
 export function* loggedFrom(files: PastFiles, from: number): Generator<Logged> {
   const { juteMaxBuffer, juteMaxBufferExtra } = files.config;
   let last = -1;
-  for (const log of logsFrom(files.logs, from as Zxid)) {
+  let index = firstLogFrom(files.logs, from as Zxid);
+  for (let log = files.logs[index]; log !== undefined; log = files.logs[++index]) {
     const reader = new TxnLogReader(log.zxid, juteMaxBuffer + juteMaxBufferExtra);
     let isFirst = true;
     let rereadAt = -1;
@@ -108,7 +109,8 @@ export function follows({ snapshots, spans, config }: PastFiles, last: Zxid, nex
   const { zxid, isFirst } = next;
   if (zxid === last + 1) return "yes";
   // A server that got a leader's snapshot has not logged the txns before it.
-  if (snapshots.some((one) => one.zxid > last && one.zxid < zxid && counterOf(one.zxid) > 0)) return "no";
+  for (let name = snapshotAfter(snapshots, last); name < zxid; name = snapshotAfter(snapshots, name))
+    if (counterOf(name as Zxid) > 0) return "no";
   if (hasTxnsBetween(spans, last, zxid, config.ensemble?.initialCounter ?? 0)) return "no";
   return (epochOf(zxid) === epochOf(last) ? !isFirst : counterOf(zxid) === 1) ? "likely" : "no";
 }

@@ -2,6 +2,7 @@
 import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf } from "../../base/zxid.ts";
+import { snapshotAfter } from "../files.ts";
 import type { PastFiles } from "./files.ts";
 import { follows, loggedFrom } from "./files.ts";
 import { PastTree } from "./replay.ts";
@@ -31,6 +32,8 @@ export function reachOf(files: PastFiles): Range[] {
       if (logged.zxid <= past.zxid) continue;
       if (follows(files, past.zxid, logged) === "no") break;
       past.apply(logged);
+      // A later snapshot takes over. Otherwise each snapshot would replay all later logs.
+      if (!past.isExact && past.zxid > snapshotAfter(files.snapshots, Math.max(past.fuzzyEnd, covered()))) break;
       if (!past.isExact) range = undefined;
       else if (range !== undefined) range.last = { zxid: past.zxid, time: past.time };
       else if (past.zxid > covered()) range = begin();

@@ -12,6 +12,7 @@ import { NO_LISTENER } from "../../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../tree/digest.ts";
 import { emptyTree } from "../empty-tree.ts";
 import type { SnapshotFile } from "../files.ts";
+import { snapshotAfter } from "../files.ts";
 import { pathsWithoutAcl } from "../missing-acls.ts";
 import type { SnapshotDigest } from "../snapshot-reader.ts";
 import type { Logged, PastFiles } from "./files.ts";
@@ -50,7 +51,7 @@ export class PastTree {
     if (tree === undefined || reader === undefined) return undefined;
     const { digest, writtenUntil } = reader;
     // A server writes one snapshot at a time.
-    const next = files.snapshots.findLast(({ zxid }) => zxid > snapshot.zxid)?.zxid;
+    const next = snapshotAfter(files.snapshots, snapshot.zxid);
     const fuzzyEnd = writtenUntil ?? (snapshot.zxid === ZXID_ZERO ? 0 : next);
     // The digest leaves out ACLs, and only a replay repairs one that was set while the snapshot was written. A download
     // has no zxid in its name.
@@ -58,7 +59,7 @@ export class PastTree {
       digest !== undefined &&
       (digest.zxid <= snapshot.zxid || (snapshot.zxid < 0 && pathsWithoutAcl(tree).length === 0));
     const isProven = isAtRest && tree.treeDigest.equals(digest);
-    const past = new PastTree(files, tree, snapshot.zxid, fuzzyEnd ?? Infinity, isProven ? digest.zxid : undefined);
+    const past = new PastTree(files, tree, snapshot.zxid, fuzzyEnd, isProven ? digest.zxid : undefined);
     past.#recorded = digest;
     if (past.isExact && digest !== undefined) past.isExact = past.#isUnbroken = isProven;
     return past;

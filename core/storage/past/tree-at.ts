@@ -6,6 +6,8 @@ import type { Logged, PastFiles } from "./files.ts";
 import { follows, loggedFrom } from "./files.ts";
 import { PastTree } from "./replay.ts";
 
+const STEP_GROWTH = 1.25;
+
 /** The tree after the txn `zxid`. `from`: the snapshot must not be newer. */
 export function treeAt(files: PastFiles, zxid: Zxid, from: Zxid = zxid): PastTree | undefined {
   for (const past of basesFor(files, from)) {
@@ -23,14 +25,21 @@ export function treeAt(files: PastFiles, zxid: Zxid, from: Zxid = zxid): PastTre
   return undefined;
 }
 
-/** The newest snapshot comes first. An older one helps where the newer one is fuzzy or damaged. */
+/**
+ * The newest snapshot comes first. An older one helps where the newer one is fuzzy or damaged. Each costs a replay of all
+ * later logs, so beyond the newest few, the steps back to the oldest one grow.
+ */
 function* basesFor(files: PastFiles, zxid: Zxid): Generator<PastTree> {
   const older = files.snapshots.filter((snapshot) => snapshot.zxid <= zxid);
   // The snapshot at the start of an epoch has the tree of the last txn before it.
   const next = files.snapshots.findLast((snapshot) => snapshot.zxid > zxid);
-  for (const snapshot of next !== undefined && counterOf(next.zxid) === 0 ? [...older, next] : older) {
-    const past = PastTree.of(files, snapshot);
-    if (past !== undefined) yield past;
+  const candidates = next !== undefined && counterOf(next.zxid) === 0 ? [...older, next] : older;
+  let due = 0;
+  for (const [index, snapshot] of candidates.entries()) {
+    const past = index >= due ? PastTree.of(files, snapshot) : undefined;
+    if (past === undefined) continue;
+    due = Math.min(Math.floor(index * STEP_GROWTH), older.length - 1);
+    yield past;
   }
   const [first] = files.logs;
   if (first !== undefined && counterOf(first.zxid) === 1) yield PastTree.empty(files);
