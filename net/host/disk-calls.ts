@@ -7,11 +7,14 @@ import { flagsForSync, isWindows, lacksDirectorySync } from "../system/platform.
 import { inTurn } from "./in-turn.ts";
 
 type Failure = NodeJS.ErrnoException | undefined;
+type Listed = (error: Failure, files: FileEntry[]) => void;
 
 /** How Windows refuses to replace or remove a file that another program has open, such as a virus scanner. */
 const IN_USE = ["EPERM", "EBUSY", "EACCES"];
 const IN_USE_ATTEMPTS = 20;
 const IN_USE_PAUSE_MS = 50;
+/** A directory may have the files of years, and the log's writes must not queue behind a call for each. */
+const STATS_AT_ONCE = 256;
 
 export function diskError(error: NodeJS.ErrnoException): DiskError {
   switch (error.code) {
@@ -138,11 +141,7 @@ async function moveAcross(from: string, to: string): Promise<void> {
 }
 
 /** Files only, in code-unit order. A missing directory is empty. `atOnce` limits the threads that it takes. */
-export function listDirectory(
-  directory: string,
-  then: (error: Failure, files: FileEntry[]) => void,
-  atOnce: number = Infinity,
-): void {
+function listDirectory(directory: string, then: Listed, atOnce: number = STATS_AT_ONCE): void {
   fs.readdir(directory, (listError, names) => {
     if (listError) return then(listError.code === "ENOENT" ? undefined : listError, []);
     const files: FileEntry[] = [];
@@ -156,7 +155,7 @@ export function listDirectory(
     if (missing === 0) return finish();
     const statNext = (): void => {
       const name = names.pop()!;
-      fs.stat(path.join(directory, name), (error, stat) => {
+      fs.stat(`${directory}${path.sep}${name}`, (error, stat) => {
         // Skip directories, and files that were removed since the listing.
         if (!error && stat.isFile()) files.push({ name, size: stat.size });
         else if (error && error.code !== "ENOENT") failure ??= error;
@@ -168,8 +167,23 @@ export function listDirectory(
   });
 }
 
+/** The callbacks that wait for the listing of a directory to begin. */
+const dueListings = new Map<string, Listed[]>();
+
+/** As {@link listDirectory}. A server lists its snapshots and its logs together, and they are often in one directory. */
+export function listOnce(directory: string, then: Listed): void {
+  const waiting = dueListings.get(directory) ?? [];
+  waiting.push(then);
+  if (dueListings.has(directory)) return;
+  dueListings.set(directory, waiting);
+  process.nextTick(() => {
+    dueListings.delete(directory);
+    listDirectory(directory, (error, files) => waiting.forEach((listed) => listed(error, files)));
+  });
+}
+
 /** As {@link listDirectory}, on the one thread that the calls below `root` share. */
-export function listInTurn(root: string, directory: string, then: (error: Failure, files: FileEntry[]) => void): void {
+export function listInTurn(root: string, directory: string, then: Listed): void {
   const list = (endTurn: () => void): void => {
     const listed: typeof then = (error, files) => {
       endTurn();

@@ -23,8 +23,8 @@ import { isWindows } from "../system/platform.ts";
 import {
   closeFile,
   diskError,
-  listDirectory,
   listInTurn,
+  listOnce,
   moveFile,
   readAll,
   removeFile,
@@ -227,7 +227,7 @@ export class Disk {
         finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
       // Each `dirs` of a monitor lists the snapshots. If they are beside the log, a stall delays the writes anyway.
       if (this.#isApartFromLog(directory)) listInTurn(this.#volumes.data, this.#path(directory), listed);
-      else listDirectory(this.#path(directory), listed);
+      else listOnce(this.#path(directory), listed);
     });
   }
 
