@@ -15,6 +15,8 @@ import type { Context, DiskError, DiskOp, DiskOutcome, FileName, Millis } from "
 import { invariant } from "../invariant.ts";
 import type { Audit } from "../verify.ts";
 
+const BATCH_OPERATIONS = 128;
+
 export type DiskJob<Result = void> = Generator<void, Result, void>;
 
 /** Ends a job: an operation failed, or the files are not usable. It never leaves the runner. */
@@ -31,6 +33,8 @@ export class StorageError extends Error {
 export interface RunningJob {
   /** When a sleeping job wants {@link onDeadline}; otherwise Infinity. */
   readonly wakeAt: Millis;
+  /** The number of its operations that have completed. */
+  readonly completed: number;
   onDeadline(cx: Context): void;
   /** The job does not continue and reports nothing. Operations that it has started still happen. */
   cancel(): void;
@@ -67,6 +71,7 @@ export class DiskIo implements RunningJob {
   /** The context of the current event. Do not keep it across a `yield*`. */
   cx: Context;
   wakeAt: Millis = Infinity;
+  completed = 0;
   readonly #owners: Map<DiskOp, DiskIo>;
   readonly #arrived = new Map<DiskOp, DiskOutcome>();
   #lastArrived: DiskOp | undefined;
@@ -127,7 +132,7 @@ export class DiskIo implements RunningJob {
   }
 
   *remove(files: readonly FileName[]): DiskJob {
-    yield* this.all(files.map((file) => this.cx.remove(file)));
+    for (const batch of batchesOf(files)) yield* this.all(batch.map((file) => this.cx.remove(file)));
   }
 
   /** Waits for the read `op`, and throws if it fails. */
@@ -146,6 +151,7 @@ export class DiskIo implements RunningJob {
   deliver(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
     this.#arrived.set(op, outcome);
     this.#lastArrived = op;
+    this.completed++;
     this.#resume(cx);
   }
 
@@ -164,6 +170,12 @@ export class DiskIo implements RunningJob {
     this.cx = cx;
     this.#job?.next();
   }
+}
+
+/** Divides work on many files, so that a host has few of them open, and other operations do not queue behind them all. */
+export function* batchesOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
+  for (let start = 0; start < items.length; start += BATCH_OPERATIONS)
+    yield items.slice(start, start + BATCH_OPERATIONS);
 }
 
 export const anyError = (): boolean => true;

@@ -31,14 +31,16 @@ import { markReached, reachedBy, removeMarks } from "./history-marks.ts";
 import type { Identity } from "./identity.ts";
 import { formatIdentity, parseIdentity } from "./identity.ts";
 import { copyLog, FILES_KEPT, keptName, listKept, renameKept, timeForKept } from "./kept-files.ts";
+import { isInLogs, NEXT_TAIL, prepareTail, readNextTail, reduceToTail } from "./kept-tail.ts";
 import { Lineage } from "./lineage-file.ts";
 import type { HistoryFiles } from "./listing.ts";
-import { entriesOf, listHistory } from "./listing.ts";
+import { entriesOf, listHistory, namesOf } from "./listing.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
-import type { CommonTxn, Cut, RewritePlan } from "./truncation.ts";
-import { planTail, planTruncation } from "./truncation.ts";
+import type { Tail, TailPlan } from "./tail-plan.ts";
+import type { Cut, RewritePlan } from "./truncation.ts";
+import { planTruncation } from "./truncation.ts";
 import type { Spans } from "./lineage.ts";
 
 export function hasRewriteNote(snapshotDirectory: readonly FileEntry[]): boolean {
@@ -56,6 +58,7 @@ interface Replacement {
   readonly time: Millis;
   readonly isRepair: boolean;
   readonly identity: Identity | undefined;
+  readonly tail?: Tail | undefined;
 }
 
 /**
@@ -79,16 +82,6 @@ export function* truncateHistory(
   if (prepared instanceof StorageError) return { refused: prepared.message };
   yield* carryOut(io, ...prepared);
   return undefined;
-}
-
-/** Before a SNAP, keeps the txns after `common` as a TRUNC would. False if only all the files would have them. */
-export function* keepTail(io: DiskIo, config: ServerConfig, common: CommonTxn): DiskJob<boolean> {
-  const cuts = yield* attempt(planTail(io, config, common));
-  if (!Array.isArray(cuts)) return false;
-  const time = yield* attempt(copyTails(io, cuts));
-  if (time instanceof StorageError) return false;
-  if (cuts.length > 0) io.cx.facts.log("warn", FILES_KEPT, { names: `truncated-${time}-*` });
-  return true;
 }
 
 /** Copies what `cuts` cut off into logs of their own, and returns the time in their names. */
@@ -148,12 +141,28 @@ export function* replaceKeeping(
   yield* finishReplacing(io, config, snapshot, { how, time, isRepair, identity });
 }
 
+/** Like {@link replaceKeeping}, but it keeps only the files of `plan`. Nothing is copied or renamed before the note. */
+export function* replaceKeepingTail(io: DiskIo, config: ServerConfig, snapshot: FileName, plan: TailPlan): DiskJob {
+  const time = yield* timeForKept(io);
+  const note = `replaced ${baseNameOf(snapshot)} ${time}`;
+  // This also makes the name of the temporary snapshot durable.
+  yield* prepareTail(io, note, plan);
+  yield* writeNote(io, note);
+  yield* finishReplacing(io, config, snapshot, {
+    how: "replaced",
+    time,
+    isRepair: false,
+    identity: undefined,
+    tail: plan.tail,
+  });
+}
+
 /** The snapshot gets its name before the other files move, so that the directory always holds a history. */
 function* finishReplacing(
   io: DiskIo,
   config: ServerConfig,
   snapshot: FileName,
-  { how, time, isRepair, identity }: Replacement,
+  { how, time, isRepair, identity, tail }: Replacement,
 ): DiskJob {
   // 0.3.0 may have begun the set under another name.
   const kind = (yield* listKept(io)).find((set) => set.time === time)?.kind ?? "truncated";
@@ -164,17 +173,21 @@ function* finishReplacing(
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
   const temporary = temporaryNameOf(snapshot);
   if (temporariesIn(data).includes(temporary)) {
-    yield* keep(snapshotsIn(data).some(({ file }) => file === snapshot) ? [snapshot] : []);
+    const isTaken = snapshotsIn(data).some(({ file }) => file === snapshot);
+    const isRedundant = isTaken && tail !== undefined && isInLogs(tail, yield* listHistory(io));
+    yield* keep(isTaken && !isRedundant ? [snapshot] : []);
     yield* io.must(io.cx.rename(temporary, snapshot));
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   }
   yield* removeMarks(io);
-  const others = namesOf(yield* allBut(io, snapshot));
+  const old = yield* allBut(io, snapshot);
+  const others = tail === undefined ? namesOf(old) : yield* reduceToTail(io, old, tail, time);
   if (how === "aside") yield* Lineage.replace(io, identity);
   yield* keep(others);
   yield* markReached(io, [], reachedBy(config, snapshot));
   if (how === "aside") yield* logSetAside(io, config.description, time);
   else io.cx.facts.log("warn", FILES_KEPT, { names: `${kind}-${time}-*` });
+  if (tail !== undefined) yield* io.remove([NEXT_TAIL]);
   yield* isRepair ? writeNote(io, REPAIR_REQUESTED) : removeNote(io);
   if (how === "aside" && identity !== undefined) yield* io.remove([NEXT_IDENTITY]);
 }
@@ -228,7 +241,8 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   if (kind === "restore") return yield* keepRestored(io, config, snapshot);
   if (keeps) {
     const identity = kind === "aside" ? yield* readNextIdentity(io, Number(when)) : undefined;
-    const replacement = { how: kind, time: Number(when), isRepair: Boolean(repair), identity } as const;
+    const tail = kind === "replaced" ? yield* readNextTail(io, text ?? "") : undefined;
+    const replacement = { how: kind, time: Number(when), isRepair: Boolean(repair), identity, tail } as const;
     return yield* finishReplacing(io, config, snapshot, replacement);
   }
   // After a kill, the note may not be durable yet.
@@ -246,10 +260,6 @@ function* allBut(io: DiskIo, kept: FileName): DiskJob<HistoryFiles> {
   const { snapshots, logs } = yield* listHistory(io);
   if (!snapshots.some(({ file }) => file === kept)) throw new StorageError(`${kept} is not there`);
   return { snapshots: snapshots.filter(({ file }) => file !== kept), logs };
-}
-
-function namesOf({ snapshots, logs }: HistoryFiles): FileName[] {
-  return [...snapshots, ...logs].map(({ file }) => file);
 }
 
 function writeNote(io: DiskIo, text: string): DiskJob {

@@ -6,6 +6,7 @@
 import type { DirectoryName, FileEntry, FileName, Millis } from "../actor.ts";
 import { LOG_CHUNK_BYTES } from "../limits.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
+import { anyError, batchesOf, throwIf } from "./disk-runner.ts";
 import { baseNameOf, fileIn, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "./files.ts";
 import { entriesOf } from "./listing.ts";
 
@@ -16,6 +17,8 @@ export const KEPT_PREFIX: RegExp = /^(damaged|truncated|replaced)-(\d{1,15})-/;
 
 export const FILES_KEPT = 'kept transactions that the leader may lack; "vivarium data kept" lists them';
 
+const TAIL_SIZE = /-tailBytes\.(\d+)$/;
+
 const UNSYNCED_BYTES_MAX: number = 32 * LOG_CHUNK_BYTES;
 
 export interface KeptSet {
@@ -23,14 +26,24 @@ export interface KeptSet {
   readonly time: Millis;
   readonly files: FileName[];
   bytes: number;
+  /** Set if a SNAP has kept more than the txns that the leader may lack: the size of those. See tail-plan.ts. */
+  tailBytes?: number;
 }
 
 export function keptName(kind: KeptKind, time: Millis, file: FileName): FileName {
   return fileIn(directoryOf(file), `${kind}-${time}-${baseNameOf(file)}`);
 }
 
+/** An empty file in the set of `time`, whose name records {@link KeptSet.tailBytes}. */
+export function tailSizeName(time: Millis, bytes: number): FileName {
+  return keptName("truncated", time, fileIn(LOG_DIRECTORY, `tailBytes.${bytes}`));
+}
+
 export function* renameKept(io: DiskIo, files: readonly FileName[], kind: KeptKind, time: Millis): DiskJob {
-  for (const file of files) yield* io.must(io.cx.rename(file, keptName(kind, time, file)));
+  for (const batch of batchesOf(files)) {
+    const renames = batch.map((file) => io.cx.rename(file, keptName(kind, time, file)));
+    for (const outcome of yield* io.outcomes(renames)) throwIf(outcome, anyError);
+  }
   yield* io.all([SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.syncDirectory(directory)));
 }
 
@@ -52,6 +65,8 @@ export function keptSets(data: readonly FileEntry[], log: readonly FileEntry[]):
     const isLog = inLog.has(name) && (!inData.has(name) || name.includes("-log."));
     set.files.push(fileIn(isLog ? LOG_DIRECTORY : SNAPSHOT_DIRECTORY, name));
     set.bytes += size;
+    const [, tailBytes] = TAIL_SIZE.exec(name) ?? [];
+    if (tailBytes !== undefined) set.tailBytes = Number(tailBytes);
   }
   return [...sets.values()].sort((a, b) => b.time - a.time);
 }
@@ -67,12 +82,17 @@ export function* timeForKept(io: DiskIo): DiskJob<Millis> {
   return Math.max(io.cx.wall, (newest?.time ?? 0) + 1);
 }
 
-/** The sets that a purge removes. From the newest on, sets stay while they fit into `limit` bytes. */
-export function beyondLimit(sets: readonly KeptSet[], limit: number): KeptSet[] {
-  let room = limit;
-  return sets.filter((set) => {
-    if (set.bytes > room) return true;
-    room -= set.bytes;
+/**
+ * The sets that a purge removes. From the newest on, sets stay while they fit into `limit` bytes. With the default limit,
+ * which is below 0, the newest stays, and the others have the room of `historyBytes`.
+ */
+export function beyondLimit(sets: readonly KeptSet[], limit: number, historyBytes: number): KeptSet[] {
+  const isDefault = limit < 0;
+  let room = isDefault ? historyBytes : limit;
+  return sets.slice(isDefault ? 1 : 0).filter((set) => {
+    const bytes = isDefault ? (set.tailBytes ?? set.bytes) : set.bytes;
+    if (bytes > room) return true;
+    room -= bytes;
     return false;
   });
 }

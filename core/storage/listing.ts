@@ -1,5 +1,5 @@
 /** Lists the snapshots and logs of a server. */
-import type { DirectoryName, DiskOutcome, FileEntry } from "../actor.ts";
+import type { DirectoryName, DiskOutcome, FileEntry, FileName } from "../actor.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { anyError, throwIf } from "./disk-runner.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
@@ -36,6 +36,10 @@ export function* directorySizes(io: DiskIo): DiskJob<readonly [data: number, log
   const listings = yield* io.outcomes([io.cx.list(SNAPSHOT_DIRECTORY), io.cx.list(LOG_DIRECTORY)]);
   const [data = 0, log = 0] = listings.map((listing) => entriesOf(listing).reduce((sum, { size }) => sum + size, 0));
   return [data, log];
+}
+
+export function namesOf({ snapshots, logs }: HistoryFiles): FileName[] {
+  return [...snapshots, ...logs].map(({ file }) => file);
 }
 
 /** None if the listing failed. */

@@ -59,9 +59,7 @@ export function* purge(io: DiskIo, retain: number, options: PurgeOptions = {}): 
       0,
     );
     const { keptSizeLimit = Infinity } = options;
-    const sets = keptSets(data, log);
-    const limit = keptSizeLimit < 0 ? left + (sets[0]?.bytes ?? 0) : keptSizeLimit;
-    yield* removeKept(io, beyondLimit(sets, limit), options, removed);
+    yield* removeKept(io, beyondLimit(keptSets(data, log), keptSizeLimit, left), options, removed);
   }
   const error = yield* attempt(both());
   return error instanceof StorageError ? { removed, failure: error.message } : { removed };

@@ -32,6 +32,7 @@ import { readHistory } from "./history-reading.ts";
 import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
 import { findMarkers, removeMarkers } from "./initialize-marker.ts";
 import { keptName, timeForKept } from "./kept-files.ts";
+import { NEXT_TAIL } from "./kept-tail.ts";
 import type { Layout } from "./listing.ts";
 import { DATA_ROOT, LOG_ROOT, entriesOf } from "./listing.ts";
 import type { LoggedTxn } from "./log-replay.ts";
@@ -184,6 +185,7 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
   const logs = logsIn(log);
   const leftovers = temporariesIn(data);
   if (log.some(({ name }) => name === baseNameOf(TEMPORARY_LOG))) leftovers.push(TEMPORARY_LOG);
+  if (data.some(({ name }) => name === baseNameOf(NEXT_TAIL))) leftovers.push(NEXT_TAIL);
   if (logs.at(-1)?.size === 0) {
     const { file } = logs.pop()!;
     io.cx.facts.log("warn", "removing an empty transaction log", { file: displayName(file, config.description) });

@@ -131,34 +131,6 @@ function* planLogs(
   return { last, cuts, logs: bugs.truncateKeepsNext && !isLogged && cuts.length === 0 ? later.slice(1) : later };
 }
 
-/** A txn that the leader has. With `time` that is proven only if the log has the same time for it. */
-export interface CommonTxn {
-  readonly zxid: Zxid;
-  readonly time?: Millis;
-}
-
-/** Where the logs have the txns after `common`. Undefined if they do not prove it, or if some are only in a snapshot. */
-export function* planTail(io: DiskIo, config: ServerConfig, { zxid, time }: CommonTxn): DiskJob<Cut[] | undefined> {
-  const { snapshots, logs } = yield* listHistory(io);
-  const unlogged = new Set(snapshots.map((snapshot) => snapshot.zxid).filter((name) => name > zxid));
-  const cuts = new Map<FileName, Cut>();
-  // Behind a later snapshot, a purge may have removed the logs that follow `common`.
-  let isProven = time === undefined && unlogged.size === 0;
-  for (const { file, zxid: first } of logsFrom(logs, zxid)) {
-    const reader = new TxnLogReader(first, config.juteMaxBuffer + config.juteMaxBufferExtra);
-    for (let step = reader.next(); step !== "end"; step = reader.next()) {
-      const { lastZxid: entry, entryOffset: length, entryEnd: end } = reader;
-      if (step === "damaged") return undefined;
-      if (step === "more") yield* reader.readMore(io, file);
-      else if (entry === zxid) isProven ||= time === undefined || timeOfEntry(reader) === time;
-      else if (entry > zxid) cuts.set(file, { file, length, first: entry, ...cuts.get(file), end });
-      isProven ||= time === undefined && step === "entry" && entry === zxid + 1;
-      unlogged.delete(entry);
-    }
-  }
-  return isProven && unlogged.size === 0 ? [...cuts.values()] : undefined;
-}
-
 export function timeOfEntry({ bytes, start, end }: TxnLogReader): Millis | undefined {
   return readTxnEntry(new Reader(bytes, start, end))?.header.time;
 }

@@ -14,7 +14,7 @@ import { encodeUtf8 } from "../jute/utf8.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
 import { markReached, reachedBy } from "../storage/history-marks.ts";
-import { keepTail, replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
+import { replaceKeeping, replaceKeepingTail, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
 import { restoredIdentity } from "../storage/identity.ts";
 import type { SharedLineage } from "../storage/lineage-file.ts";
 import { hasTxnsBetween, lastTxnUpTo, relate } from "../storage/lineage.ts";
@@ -28,7 +28,8 @@ import { RestoreWriter } from "../storage/restore-files.ts";
 import { logSetAside, setAside, timeForAside } from "../storage/set-aside.ts";
 import type { FuzzyEnd } from "../storage/snapshot-writer.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
-import type { CommonTxn } from "../storage/truncation.ts";
+import type { CommonTxn } from "../storage/tail-plan.ts";
+import { planTail } from "../storage/tail-plan.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { RoleHost } from "./role.ts";
 import { invariant } from "../invariant.ts";
@@ -44,7 +45,8 @@ export type Installed = (cx: Context, result: InstallResult) => void;
 
 export interface Install {
   readonly job: RunningJob;
-  readonly written: number;
+  /** Grows while a snapshot is written, and while the old files are read, renamed or removed. */
+  readonly progress: number;
   /**
    * Cancels the installation, unless it may already have changed the files that a restart reads. In that case it
    * returns false: memory and disk differ until it is done, and the server must not vote or log.
@@ -91,16 +93,22 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     }
     // If the leader's lineage describes the old history too, it comes first: a crash then leaves no txn without its span.
     if (isDescribed) yield* first(adoptLineage(io, host, theirs));
-    // The note of a repair is written only when all files are kept.
-    const isRedundant =
-      keeping === undefined || (keeping !== "aside" && !repair.isNeeded && (yield* keepTail(io, config, keeping)));
     yield* first(explain("the leader's snapshot", writer.writeTemporary(io, 0)));
-    if (isRedundant) {
+    // The install can no longer be abandoned. So however long the old files take, no later attempt has to read them again.
+    const kept = yield* planKeeping(io);
+    if (kept === "empty") {
       yield* explain("the leader's snapshot", writer.publish(io));
       yield* isDamaged ? markReached(io, [], reachedBy(config, writer.file)) : resetHistory(io, config, writer.file);
-    } else yield* replaceAndKeep(io, keeping === "aside" ? "aside" : "replaced");
+    } else if (kept === "unproven") yield* replaceAndKeep(io, keeping === "aside" ? "aside" : "replaced");
+    else yield* explain("the history cannot be kept", replaceKeepingTail(io, config, writer.file, kept));
     if (!isDescribed) lineage.reset();
     yield* adoptLineage(io, host, theirs);
+  }
+  function* planKeeping(io: DiskIo): ReturnType<typeof planTail> {
+    if (keeping === undefined) return "empty";
+    // The note of a repair is written only when all files are kept.
+    if (keeping === "aside" || repair.isNeeded) return "unproven";
+    return yield* planTail(io, config, keeping);
   }
   function* replaceAndKeep(io: DiskIo, how: "aside" | "replaced"): DiskJob {
     const replacing = replaceKeeping(io, config, writer.file, how, repair.isNeeded, theirs?.identity);
@@ -137,7 +145,7 @@ export function installLineage(cx: Context, host: RoleHost, done: Installed): In
     yield* beforeChange(host.lineage.write(io));
     return { how: "diff", zxid: host.state.tree.lastProcessedZxid };
   });
-  return { job, written: 0, abandon: () => (job.cancel(), true) };
+  return { job, progress: 0, abandon: () => (job.cancel(), true) };
 }
 
 function* adoptLineage(io: DiskIo, { lineage }: RoleHost, theirs: SharedLineage | undefined): DiskJob {
@@ -165,8 +173,8 @@ export function installRestored(cx: Context, host: RoleHost, image: Image, zxid:
 function writing(job: RunningJob, writer: SnapshotWriter, mayAbandon: boolean): Install {
   return {
     job,
-    get written() {
-      return writer.size;
+    get progress() {
+      return writer.size + job.completed;
     },
     abandon(now) {
       if (!mayAbandon || writer.isFinishing) return false;
@@ -215,7 +223,7 @@ export function installTruncation(
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: isUnchecked ? recovered.lastZxid : zxid };
   });
-  return { job, written: 0, abandon: () => false };
+  return { job, progress: 0, abandon: () => false };
 }
 
 /** Reads the unchanged history again, as a start does: its tree was freed for a snapshot that was not installed. */
@@ -225,7 +233,7 @@ export function installFromDisk(cx: Context, host: RoleHost, durable: Zxid, done
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: recovered.lastZxid };
   });
-  return { job, written: 0, abandon: () => false };
+  return { job, progress: 0, abandon: () => false };
 }
 
 /** If files were removed while the tree was not in memory, the server halts, and its next start asks for a repair. */

@@ -68,7 +68,7 @@ export class Leader implements Role, LearnerEvents {
   /** The snapshot being written: of a restored backup, or of the tree of a former observer that kept no log. */
   protected install: Install | undefined;
   /** How many bytes of that snapshot were written at the last ping. */
-  #written = 0;
+  #installProgress = 0;
   /** Adds this epoch and a random id to the `lineage` file, by which learners detect a diverged history. */
   #recording: RunningJob | undefined;
   /** This server's epoch and last zxid when the role began. */
@@ -464,10 +464,10 @@ export class Leader implements Role, LearnerEvents {
     this.#pings++;
     this.confirmedAt(cx.now);
 
-    // A snapshot that is still growing extends the phase.
-    const written = this.install?.written ?? this.#written;
-    if (written !== this.#written) this.onProgress(cx);
-    this.#written = written;
+    // An install that makes progress extends the phase.
+    const progress = this.install?.progress ?? this.#installProgress;
+    if (progress !== this.#installProgress) this.onProgress(cx);
+    this.#installProgress = progress;
     this.#learners.onPingTime(cx, this.#broadcast?.lastProposed ?? this.#host.state.tree.lastProcessedZxid);
 
     // Once in a tick the leader checks its quorum. Before it is established, the phase's timeout does that.

@@ -87,9 +87,9 @@ export class SyncReceiver {
     return this.#isFreed || this.#install !== undefined;
   }
 
-  /** Changes while a snapshot arrives or is written. */
+  /** Changes while a snapshot arrives or is installed. */
   get progress(): number {
-    return this.#snapshot?.reader.size ?? this.#install?.written ?? 0;
+    return this.#snapshot?.reader.size ?? this.#install?.progress ?? 0;
   }
 
   /** SNAP was read; the snapshot's bytes follow it. Returns why the role must end, if it must. */

@@ -16,13 +16,20 @@ import { Repair } from "../../../core/server/repair.ts";
 import type { DiskIo, DiskJob } from "../../../core/storage/disk-runner.ts";
 import { DiskRunner } from "../../../core/storage/disk-runner.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { finishRewrite, replaceKeeping, resetHistory, truncateHistory } from "../../../core/storage/history-rewrite.ts";
+import {
+  finishRewrite,
+  replaceKeeping,
+  replaceKeepingTail,
+  resetHistory,
+  truncateHistory,
+} from "../../../core/storage/history-rewrite.ts";
 import { resolveLeftoverRestore } from "../../../core/storage/leftover-restore.ts";
 import { rewriteLost } from "../../../core/storage/lost-files/rewrite.ts";
 import { purge } from "../../../core/storage/purge.ts";
 import { recover } from "../../../core/storage/recovery.ts";
 import { markRepaired, setHistoryAside } from "../../../core/storage/repair-files.ts";
 import { salvage } from "../../../core/storage/salvage.ts";
+import { planTail } from "../../../core/storage/tail-plan.ts";
 import { cutTornTail } from "../../../core/storage/torn-tail.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
 import { ascii } from "../../support/bytes.ts";
@@ -117,6 +124,16 @@ const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   "SNAP that keeps the files": [
     plus(`${SNAPSHOT}.tmp`),
     job((io) => replaceKeeping(io, config, SNAPSHOT, "replaced", false)),
+  ],
+  "SNAP that keeps a tail": [
+    plus(`${SNAPSHOT}.tmp`, "", history(2)),
+    job(function* (io) {
+      yield* replaceKeepingTail(io, config, SNAPSHOT, yield* planTail(io, config, { zxid: 1 }));
+    }),
+  ],
+  "SNAP that keeps a long tail": [
+    plus(`${SNAPSHOT}.tmp`),
+    job((io) => replaceKeepingTail(io, config, SNAPSHOT, { tail: { keeps: "all files", bytes: 9 }, padded: [] })),
   ],
   "interrupted restore": [plus(REWRITE_NOTE, "restore snapshot.2"), finish],
   "restore of an earlier release": [plus("data/restore.100000001"), job((io) => resolveLeftoverRestore(io, config))],

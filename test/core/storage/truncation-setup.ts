@@ -1,6 +1,8 @@
 /** What truncation.test.ts and truncation.slow.test.ts share. */
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { truncateHistory } from "../../../core/storage/history-rewrite.ts";
+import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
+import type { Files } from "../../support/sim-storage.ts";
 import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import type { SimStorage } from "../../support/sim-storage.ts";
@@ -45,3 +47,26 @@ export const FILES = threeEpochs().files();
 
 /** Several logs and a snapshot follow it. */
 export const EARLY = ZXIDS[6]!;
+
+/** The txns in the kept logs, without repetitions. */
+export function keptTxns(files: Files): number[] {
+  const zxids = new Set<number>();
+  for (const [, bytes] of [...files].filter(([name]) => /\/truncated-\d+-log\./.test(name))) {
+    const reader = new TxnLogReader(0 as Zxid, 1 << 20);
+    reader.feed(bytes, true);
+    while (reader.next() === "entry") zxids.add(reader.lastZxid);
+  }
+  return [...zxids].sort((a, b) => a - b);
+}
+
+/** log.1, snapshot.3, log.4, log.6, and two txns of the next epoch in a log and a snapshot. */
+export function beforeSnap(): Files {
+  const history = new HistoryWriter();
+  for (let i = 1; i <= 8; i++) {
+    history.write();
+    if (i === 3 || i === 8) history.snapshot();
+    if (i === 5 || i === 6) history.roll();
+    if (i === 6) history.nextEpoch();
+  }
+  return history.files();
+}

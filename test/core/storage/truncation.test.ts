@@ -3,30 +3,30 @@ import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DamageError } from "../../../core/storage/damage.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { finishRewrite, keepTail } from "../../../core/storage/history-rewrite.ts";
+import { finishRewrite } from "../../../core/storage/history-rewrite.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
-import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import { HistoryWriter, configWith, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
 import { failing, filesOf } from "./disks.ts";
-import { SURVIVALS, truncate, failureOf, upTo, threeEpochs, ZXIDS, FILES, EARLY } from "./truncation-setup.ts";
+import {
+  SURVIVALS,
+  truncate,
+  failureOf,
+  upTo,
+  threeEpochs,
+  ZXIDS,
+  FILES,
+  EARLY,
+  beforeSnap,
+  keptTxns,
+} from "./truncation-setup.ts";
 
 /** Everything that a start reads, and that a later txn would show in. */
 function namesAfter(files: Files, zxid: number): string[] {
   const names = [...files.keys()].filter((name) => !name.includes("/truncated-"));
   return names.filter((name) => Number.parseInt(name.split(".")[1] ?? "0", 16) > zxid);
-}
-/** The txns in the kept logs, without repetitions. */
-function keptTxns(files: Files): number[] {
-  const zxids = new Set<number>();
-  for (const [, bytes] of [...files].filter(([name]) => /\/truncated-\d+-log\./.test(name))) {
-    const reader = new TxnLogReader(0 as Zxid, 1 << 20);
-    reader.feed(bytes, true);
-    while (reader.next() === "entry") zxids.add(reader.lastZxid);
-  }
-  return [...zxids].sort((a, b) => a - b);
 }
 
 const NOTED = filesOf({ rewriting: `truncate ${EARLY.toString(16)}` }, FILES);
@@ -219,40 +219,6 @@ test("truncation: the server does not start if an interrupted truncation's marke
   expect(recover(failing(filesOf({ rewriting: "" }, FILES), "readAt", "rewriting"))).toEqual({
     fatal: expect.stringMatching(/cannot be finished(?!.*repair)/),
   });
-});
-
-const [E1, E2] = [packZxid(1, 1), packZxid(1, 2)];
-const TIME = new HistoryWriter().time;
-
-/** log.1, snapshot.3, log.4, log.6, and two txns of the next epoch in a log and a snapshot. */
-function beforeSnap(): Files {
-  const history = new HistoryWriter();
-  for (let i = 1; i <= 8; i++) {
-    history.write();
-    if (i === 3 || i === 8) history.snapshot();
-    if (i === 5 || i === 6) history.roll();
-    if (i === 6) history.nextEpoch();
-  }
-  return history.files();
-}
-
-test.each([
-  ["the last txn of an epoch", { zxid: 6 }, {}, [E1, E2]],
-  ["a txn with the same time", { zxid: 4, time: TIME }, {}, [5, 6, E1, E2]],
-  ["a txn with another time", { zxid: 4, time: TIME + 1 }, {}, false],
-  ["the txn before the oldest log", { zxid: 3 }, { "log.1": undefined }, [4, 5, 6, E1, E2]],
-  ["a txn whose time was purged", { zxid: 3, time: TIME }, { "log.1": undefined }, false],
-  ["a txn whose successor was purged", { zxid: 4 }, { "log.1": undefined, "log.4": undefined }, false],
-  ["a txn before a snapshot without a log", { zxid: 5 }, { "log.100000001": undefined }, false],
-  ["a txn before a damaged log", { zxid: 4 }, { "log.6": "damaged" }, false],
-])("before a SNAP, the txns after %s are kept alone only if the logs have them all", (_, common, changes, kept) => {
-  const disk = new SimStorage(filesOf(changes, beforeSnap()));
-  expect(runJob(disk, (io) => keepTail(io, configWith(), common)) && keptTxns(disk.files())).toEqual(kept);
-});
-
-test("before a SNAP, a tail that does not fit on the disk is not reported as kept", () => {
-  const disk = failing(beforeSnap(), "sync", "truncated-", "full");
-  expect(runJob(disk, (io) => keepTail(io, configWith(), { zxid: 4 }))).toBe(false);
 });
 
 test("truncation: a snapshot and a log stand in for each other if cut short, and a read error is no damage", () => {
