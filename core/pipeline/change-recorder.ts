@@ -11,6 +11,7 @@ import type { ServerConfig } from "../config.ts";
 import type { Acl } from "../protocol/data.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { SetAclTxn, SetDataTxn, SubTxn } from "../protocol/txns.ts";
+import { nextVersion } from "../tree/counters.ts";
 import { digestPrefix } from "../tree/digest.ts";
 import type { OwnerOptions } from "../tree/owner.ts";
 import { CONTAINER_OWNER, ttlOwner } from "../tree/owner.ts";
@@ -113,7 +114,7 @@ export class ChangeRecorder {
   }
 
   setData(before: ChangeRecord, data: Uint8Array | null): SetDataTxn {
-    const node = this.#change(before, (before.version + 1) | 0, data);
+    const node = this.#change(before, nextVersion(before.version), data);
     return {
       type: OpCode.setData,
       path: node.path,
@@ -130,7 +131,7 @@ export class ChangeRecorder {
 
   setAcl(before: ChangeRecord, acl: readonly Acl[]): SetAclTxn {
     const node = this.#pending.change(before, this.#zxid);
-    node.aversion = (before.aversion + 1) | 0;
+    node.aversion = nextVersion(before.aversion);
     node.acl = acl;
     this.#pending.put(node);
     return { type: OpCode.setACL, path: node.path, acl, version: node.aversion };

@@ -35,6 +35,7 @@ import {
 import { pathFault } from "../protocol/paths.ts";
 import type { SubTxn, Txn } from "../protocol/txns.ts";
 import { TTL_MAX, writeTxn, writeTxnDigest, writeTxnHeader } from "../protocol/txns.ts";
+import { nextVersion } from "../tree/counters.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import { OwnerKind, isExpired, ownerHigh, ownerKindOf, ownerLow, ttlOf } from "../tree/owner.ts";
@@ -357,7 +358,7 @@ export class PrepareStage {
     if (node === undefined) return Code.NONODE;
     if (!this.#access.allows(node.acl, Perms.READ)) return Code.NOAUTH;
     if (version !== -1 && version !== node.version) return Code.BADVERSION;
-    return { type: OpCode.check, path, version: (node.version + 1) | 0 };
+    return { type: OpCode.check, path, version: nextVersion(node.version) };
   }
 
   /**

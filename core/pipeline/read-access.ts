@@ -3,6 +3,7 @@ import { checkAcl } from "../auth/acl.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { Acl, Id } from "../protocol/data.ts";
 import { Perms } from "../protocol/data.ts";
+import { CREATES_MAX } from "../tree/counters.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import type { WatchedNodes } from "../watch/catch-up.ts";
@@ -35,9 +36,10 @@ export class RestoredNodes implements WatchedNodes {
     return node === NO_NODE ? undefined : this.#tree.mzxid(node);
   }
 
-  pzxidOf(path: PathKey): Zxid | undefined {
+  pzxidOf(path: PathKey): Zxid | "stalled" | undefined {
     const node = this.#find(path);
-    return node === NO_NODE ? undefined : this.#tree.pzxid(node);
+    if (node === NO_NODE) return undefined;
+    return this.#tree.cversion(node) === CREATES_MAX ? "stalled" : this.#tree.pzxid(node);
   }
 
   mayRead(path: PathKey): boolean {

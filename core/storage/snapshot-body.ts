@@ -104,8 +104,8 @@ export class SnapshotBodyWriter {
   /**
    * ACLs are written before the nodes, so a node may have a newer ACL that the snapshot lacks. Java cannot even replay
    * a create below such a node (ZOOKEEPER-4846). Here a node created since is left out, and an ACL set since is written
-   * as the open one. Log replay restores both. Until then, our loader closes that node, which it knows by an ACL version
-   * above 0. The ACL version of the config node begins at -1, so that node is written with its earlier ACL.
+   * as the open one. Log replay restores both. Until then, our loader closes that node, which it knows by its ACL
+   * version. The ACL version of the config node begins at -1, so that node is written with its earlier ACL.
    */
   #nextNode(w: Writer): boolean {
     const tree = this.#tree;

@@ -84,10 +84,10 @@ export class AclCache {
 
   /**
    * The local id for a snapshot's id. Increments its reference count. No setACL gives a node {@link OPEN_ACL_ID}, so with
-   * an ACL version above 0 that id stands for an ACL that the snapshot lacks.
+   * any ACL version but a first one (0, or the config node's -1) that id stands for an ACL that the snapshot lacks.
    */
   useLoaded(id: number, aversion: number): number {
-    if (id === OPEN_ACL_ID && aversion <= 0) return id;
+    if (id === OPEN_ACL_ID && (aversion === 0 || aversion === -1)) return id;
     const entry = this.#loaded.get(id) ?? this.#entryOf(CLOSED_ACL);
     entry.uses++;
     return entry.id;

@@ -31,7 +31,8 @@ export interface CatchUpRequest {
 /** A zxid is undefined if the node does not exist. */
 export interface WatchedNodes {
   mzxidOf(path: PathKey): Zxid | undefined;
-  pzxidOf(path: PathKey): Zxid | undefined;
+  /** "stalled" if the node's counter is full, so that its pzxid no longer shows creates. */
+  pzxidOf(path: PathKey): Zxid | "stalled" | undefined;
   /** Whether the watcher may read the node, which exists. */
   mayRead(path: PathKey): boolean;
 }
@@ -109,6 +110,8 @@ function missedEvent(list: List, path: PathKey, relativeZxid: Zxid, nodes: Watch
     case "child": {
       const pzxid = nodes.pzxidOf(path);
       if (pzxid === undefined) return EventType.nodeDeleted;
+      // The client may have missed a create. Java sends no event for that.
+      if (pzxid === "stalled") return EventType.nodeChildrenChanged;
       return pzxid > relativeZxid ? EventType.nodeChildrenChanged : NO_EVENT;
     }
     case "persistent":

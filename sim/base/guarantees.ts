@@ -155,7 +155,7 @@ export const GUARANTEES: readonly Guarantee[] = [
       {
         id: "one-shot-watch-gap",
         title: "A one-shot watch during a reconnect",
-        text: "The server only compares the node's present state with the zxid that the client sends. An `exists` watch misses a node that was created and deleted meanwhile, and a node that was deleted and created again is reported as changed. These events are not in the order of the changes. A client that sends too old a zxid also gets events for changes that it has seen.",
+        text: "The server only compares the node's present state with the zxid that the client sends. An `exists` watch misses a node that was created and deleted meanwhile, and a node that was deleted and created again is reported as changed. These events are not in the order of the changes. A client that sends too old a zxid also gets events for changes that it has seen. A child watch always fires if its node has used up its sequence numbers.",
       },
       {
         id: "watch-permission",

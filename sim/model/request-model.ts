@@ -12,6 +12,7 @@ import type { SubTxn, TxnEntry } from "../../core/protocol/txns.ts";
 import { ACLS, bytesOf, idOf } from "../workload/encode.ts";
 import type { CreateStep, MultiStep, Request, SetDataStep } from "../workload/steps.ts";
 import { explainReconfig } from "./config-model.ts";
+import { isCounterFull, versionAfter } from "./counter-model.ts";
 import type { Node } from "./quota-model.ts";
 import { exceedsQuota } from "./quota-model.ts";
 import type { TreeModel } from "./tree-model.ts";
@@ -110,8 +111,8 @@ class RequestModel {
     if (parent.ephemeral) return { err: Code.NOCHILDRENFOREPHEMERALS };
     const data = bytesOf(step.data);
     if (this.#exceedsQuota(whole, 1, data?.length ?? 0)) return { err: Code.QUOTAEXCEEDED };
-    const { childCount, cversion } = parent;
-    this.#changed.set(parentPath, { ...parent, childCount: childCount + 1, cversion: cversion + 1 });
+    const cversion = isCounterFull(parent.cversion) ? parent.cversion : parent.cversion + 1;
+    this.#changed.set(parentPath, { ...parent, childCount: parent.childCount + 1, cversion });
     const acl = aclOf(step, this.#users);
     const ephemeral = mode.startsWith("ephemeral");
     this.#changed.set(whole, { data, version: 0, aversion: 0, cversion: 0, childCount: 0, acl, ephemeral });
@@ -142,7 +143,7 @@ class RequestModel {
     const data = bytesOf(step.data);
     const growth = (data?.length ?? 0) - (node.data?.length ?? 0);
     if (this.#exceedsQuota(path, 0, growth)) return { err: Code.QUOTAEXCEEDED };
-    if (expected.err === Code.OK) this.#changed.set(path, { ...node, data, version: node.version + 1 });
+    if (expected.err === Code.OK) this.#changed.set(path, { ...node, data, version: versionAfter(node.version) });
     return expected;
   }
 

@@ -22,6 +22,7 @@ import { utf8Length } from "../../core/jute/utf8.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
+import { intAfter, isCounterFull, versionAfter } from "./counter-model.ts";
 import { dataOf } from "./quota-model.ts";
 import type { Finding, Mention } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
@@ -213,7 +214,7 @@ export class TreeModel {
         const node = this.nodes.get(txn.path);
         if (node === undefined) return finding`setData of missing node ${{ path: txn.path }}`;
         // A configuration's version is its zxid, so the node's version is -1 (Java: PrepRequestProcessor).
-        const expected = txn.type === OpCode.reconfig ? -1 : node.version + 1;
+        const expected = txn.type === OpCode.reconfig ? -1 : versionAfter(node.version);
         if (txn.version !== expected) return finding`setData of ${{ path: txn.path }} skips a version`;
         node.data = copyOf(txn.data);
         node.version = txn.version;
@@ -225,7 +226,8 @@ export class TreeModel {
       case OpCode.setACL: {
         const node = this.nodes.get(txn.path);
         if (node === undefined) return finding`setACL of missing node ${{ path: txn.path }}`;
-        if (txn.version !== node.aversion + 1) return finding`setACL of ${{ path: txn.path }} skips a version`;
+        if (txn.version !== versionAfter(node.aversion))
+          return finding`setACL of ${{ path: txn.path }} skips a version`;
         node.acl = txn.acl;
         node.aversion = txn.version;
         return undefined;
@@ -245,11 +247,13 @@ export class TreeModel {
     if (owner !== 0n && owner === header.clientId && !this.sessions.has(owner)) {
       return finding`create of ${{ path: txn.path }} by an unknown session`;
     }
-    if (txn.parentCVersion !== parent.cversion + 1)
+    if (txn.parentCVersion !== intAfter(parent.cversion))
       return finding`create of ${{ path: txn.path }} skips a cversion of its parent`;
     this.#changedBy.set(parentOf(txn.path), header.zxid);
-    parent.cversion = txn.parentCVersion;
-    parent.pzxid = header.zxid;
+    if (!isCounterFull(parent.cversion)) {
+      parent.cversion = txn.parentCVersion;
+      parent.pzxid = header.zxid;
+    }
     const { zxid, time } = header;
     const stat = { owner, czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: time, mtime: time };
     const node = { ...freshNode(copyOf(txn.data), txn.acl), ...stat };

@@ -6,6 +6,7 @@ import type { Acl } from "../../core/protocol/data.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import type { Rearmed } from "../workload/history.ts";
+import { isCounterFull } from "./counter-model.ts";
 import type { Rules } from "./request-model.ts";
 import { mayDo } from "./request-model.ts";
 import type { Change, TreeModel } from "./tree-model.ts";
@@ -129,7 +130,7 @@ export class WatchModel {
     for (const path of child) {
       const node = model.nodes.get(path);
       if (node === undefined) queue(EventType.nodeDeleted, path);
-      else if (node.pzxid > seen) queue(EventType.nodeChildrenChanged, path);
+      else if (node.pzxid > seen || isCounterFull(node.cversion)) queue(EventType.nodeChildrenChanged, path);
       else this.#add("child", path);
     }
     // These get no event for what they missed (limit: persistent-watch-gap).

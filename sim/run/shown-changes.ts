@@ -51,7 +51,7 @@ export function showsChange(calls: readonly Call[], event: ExpectedEvent): boole
     states.set(path, exists ? { exists, version, children } : { exists });
     if (before === undefined) continue;
     if (before.exists !== exists) add(exists ? "NodeCreated" : "NodeDeleted", path);
-    if (before.version !== undefined && version! > before.version) add("NodeDataChanged", path);
+    if (before.version !== undefined && ((version! - before.version) | 0) > 0) add("NodeDataChanged", path);
     if (before.children !== undefined && children !== before.children) add("NodeChildrenChanged", path);
   }
   return shown.has(`${event.type} ${event.path}`);

@@ -82,7 +82,7 @@ export const refuse: Action<Handshake, Sessions> = {
 export interface Rewatch {
   readonly kind: "data" | "exists" | "children";
   readonly lastZxidSeen: Zxid;
-  readonly node: { readonly mzxid: Zxid; readonly pzxid: Zxid } | undefined;
+  readonly node: { readonly mzxid: Zxid; readonly pzxid: Zxid; readonly isCounterFull: boolean } | undefined;
   readonly events: readonly WatchEvent[];
   /** Whether the node's ACL lets the client read. "unknown" if its logins decide, which the history's checker knows. */
   readonly access: "granted" | "denied" | "unknown";
@@ -95,6 +95,8 @@ function missedEvent({ kind, lastZxidSeen, node }: Omit<Rewatch, "events">): Wat
   if (kind === "exists") return node && "NodeCreated";
   if (node === undefined) return "NodeDeleted";
   if (kind === "data") return node.mzxid > lastZxidSeen ? "NodeDataChanged" : undefined;
+  // Its pzxid does not show creates (limit: one-shot-watch-gap).
+  if (node.isCounterFull) return "NodeChildrenChanged";
   return node.pzxid > lastZxidSeen ? "NodeChildrenChanged" : undefined;
 }
 

@@ -1,9 +1,9 @@
 /** Warns long before a parent's sequence counter, its number of creates, reaches the end of 32 bits. Not in Apache. */
 import type { Facts, Millis } from "../../actor.ts";
 import { printable } from "../../base/printable.ts";
+import { CREATES_MAX } from "../../tree/counters.ts";
 import type { DataTree, NodeRef } from "../../tree/data-tree.ts";
 
-const COUNTER_MAX = 2 ** 31 - 1;
 /** Half of the range. At 1,000 creates a second, 12 days are left. */
 const WARN_FROM = 2 ** 30;
 const CHECK_INTERVAL: Millis = 1000;
@@ -12,7 +12,7 @@ const LINES_PER_INTERVAL = 10;
 
 export const SEQUENCE_WARNING = "a sequence counter is running out";
 const ADVICE =
-  `At ${COUNTER_MAX} the numbers of this node's sequential children stop increasing, which breaks locks and queues. ` +
+  `At ${CREATES_MAX} the numbers of this node's sequential children stop increasing, which breaks locks and queues. ` +
   "Before then, move its application to a new parent with the same ACL, where numbers begin at 0. " +
   "First check that nothing compares new numbers with old ones, as fencing tokens do, and that no child is still needed. " +
   "Stop all of the application's clients before any uses the new parent, or two may hold one lock";
@@ -49,7 +49,7 @@ export class SequenceWarnings {
       const counter = counterOf(tree, node);
       facts.log("warn", SEQUENCE_WARNING, {
         counter,
-        left: Math.max(0, COUNTER_MAX - counter),
+        left: Math.max(0, CREATES_MAX - counter),
         parents: high.length,
         advice: ADVICE,
         path: printable(path),

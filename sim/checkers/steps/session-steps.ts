@@ -18,6 +18,7 @@ import { NO_NODE } from "../../../core/tree/node-table.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
+import { isCounterFull } from "../../model/counter-model.ts";
 import { epochOf } from "../../spec/histories.ts";
 import type { Answering, Hello, Rewatch, Session, Sessions, WatchEvent } from "../../spec/sessions.ts";
 import { grant, refuse, rewatch } from "../../spec/sessions.ts";
@@ -293,7 +294,10 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     for (const [kind, paths] of Object.entries({ data, exists, children }) as [Rewatch["kind"], typeof data][]) {
       for (const path of paths ?? []) {
         const n = tree.find(path!);
-        const node = n === NO_NODE ? undefined : { mzxid: tree.mzxid(n), pzxid: tree.pzxid(n) };
+        const node =
+          n === NO_NODE
+            ? undefined
+            : { mzxid: tree.mzxid(n), pzxid: tree.pzxid(n), isCounterFull: isCounterFull(tree.cversion(n)) };
         const events = sent.flatMap((event) => (event.path === path && EVENTS[kind][event.type]) || []);
         const access = n === NO_NODE ? "granted" : accessTo(tree.acl(n));
         this.take(host, rewatch, { kind, lastZxidSeen, node, events, access }, () => [

@@ -75,3 +75,11 @@ test("ACL cache: an ACL that differs from the one before it in any field, or is 
   for (const other of [[{ ...entry, scheme: "sasl" }], [{ ...entry, id: "eve" }], [entry, entry]])
     expect(cache.internAcl([entry])).not.toBe(cache.internAcl(other));
 });
+
+test.each([1, -(2 ** 31), -2])(
+  "ACL cache: a node of ACL version %i is closed if the snapshot lacks its ACL",
+  (aversion) => {
+    const cache = new AclCache();
+    expect(cache.aclOf(cache.useLoaded(OPEN_ACL_ID, aversion))[0]!.perms).toBe(0);
+  },
+);
