@@ -1,6 +1,6 @@
 /** Reads a zxid or a time as an operator types it, and prints times so that their zone is plain. */
 import type { Millis } from "../../core/actor.ts";
-import type { Zxid } from "../../core/base/zxid.ts";
+import { parseZxidHex } from "../../core/base/zxid.ts";
 import type { Target } from "../../core/storage/past/files.ts";
 import { refuse } from "./arguments.ts";
 import { resolveZone } from "./zones.ts";
@@ -12,7 +12,8 @@ const TEXT_MAX = 100;
 export async function parseTarget(option: string, given: string, now: Date = new Date()): Promise<Target> {
   const text = given.trim();
   const fail = (why: string): never => refuse(`${option} ${JSON.stringify(text.slice(0, TEXT_MAX))}: ${why}`);
-  if (/^0x[\da-f]{1,13}$/i.test(text)) return { zxid: Number(text) as Zxid };
+  const zxid = /^0x/i.test(text) ? parseZxidHex(text.slice(2)) : undefined;
+  if (zxid !== undefined) return { zxid };
   if (/^@\d{1,11}(\.\d+)?$/.test(text)) return { time: Math.round(Number(text.slice(1)) * 1000) };
   if (text.length > TEXT_MAX) fail(`expected ${EXAMPLES}`);
   const time = /^@?\d{13}$/.test(text) ? Number(text.replace("@", "")) : await parseTime(text, now, fail);

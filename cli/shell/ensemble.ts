@@ -1,5 +1,6 @@
 /** The shell's commands about credentials, the ensemble's configuration, and versions (Java: org.apache.zookeeper.cli). */
 import { readFile } from "node:fs/promises";
+import { parseZxidHex } from "../../core/base/zxid.ts";
 import { decodeText } from "../../net/system/read-file.ts";
 import { DONE, withStat } from "./types.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
@@ -69,7 +70,7 @@ async function reconfig({ zk, signal }: CommandContext, call: Arguments): Promis
     throw new UsageError("either new members, or servers to add and to remove");
   }
   const version = values.get("v");
-  if (version !== undefined && !/^[0-9a-fA-F]{1,13}$/.test(version)) {
+  if (version !== undefined && parseZxidHex(version) === undefined) {
     throw new UsageError("a configuration's version is a hexadecimal number");
   }
   const list = (name: string): string[] | undefined => values.get(name)?.split(",");

@@ -6,7 +6,7 @@ import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, 
 import { KeyedMap } from "../base/keyed-map.ts";
 import { Prng } from "../base/prng.ts";
 import type { SessionId } from "../base/ids.ts";
-import { formatZxid } from "../base/zxid.ts";
+import { epochOf, formatZxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { EXIT_DATA_DIRECTORY, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import type { Reader } from "../jute/reader.ts";
@@ -245,7 +245,8 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
 
   /** Replaces the data with a backup. The restore begins at the next deadline. */
   requestRestore(request: RestoreRequest): void {
-    const reason = this.#restore === undefined ? whyUnusable(request.image) : ANOTHER_RESTORE;
+    const ownEpoch = this.state === undefined ? 0 : epochOf(this.state.tree.lastProcessedZxid);
+    const reason = this.#restore === undefined ? whyUnusable(request.image, ownEpoch) : ANOTHER_RESTORE;
     if (reason === undefined) this.#restore = { phase: "new", request };
     else request.done({ kind: "refused", reason });
   }

@@ -33,13 +33,23 @@ export const EPOCH_FILES: readonly FileName[] = [ACCEPTED, CURRENT];
 const CURRENT_TEMPORARY: FileName = temporaryNameOf(CURRENT);
 /** Zxids are exact below it (base/zxid.ts). */
 const EPOCH_LIMIT: number = EPOCH_MAX + 1;
-/** An acceptedEpoch further than this beyond the last txn is implausible. */
-export const EPOCHS_AHEAD_MAX: number = 2 ** 20;
+/** Elections do not take an acceptedEpoch further than this beyond the last txn. */
+const EPOCHS_AHEAD_MAX: number = 2 ** 20;
+/** A backup up to this epoch can be restored into any ensemble, even a new one. That leaves about a tenth of the epochs. */
+export const BACKUP_EPOCH_MAX = 1_900_000;
 
 /** An upper bound on the number of epochs that an ensemble goes through while one member is away. */
 export const LOST_EPOCHS_MAX = 10_000;
 /** Epochs jump by at least this when the operator accepts a loss of data, so that an old disk can detect that later. */
 export const LOSS_EPOCH_JUMP = 1000;
+
+/**
+ * Whether elections or a restore can have led from the epoch `known` to `epoch`. Any other comes from a corrupt file, and
+ * would use up the epochs of the whole ensemble.
+ */
+export function isReachable(epoch: number, known: number): boolean {
+  return epoch <= Math.max(known + EPOCHS_AHEAD_MAX, BACKUP_EPOCH_MAX + LOST_EPOCHS_MAX);
+}
 
 /** A file's epoch, undefined if it is missing, or why it is unusable. */
 type Found = number | undefined | { readonly error: string };
@@ -217,7 +227,8 @@ export class Epochs {
       );
     }
     const known = Math.max(logged, typeof current === "number" ? current : 0);
-    if (accepted > known + EPOCHS_AHEAD_MAX) {
+    // A new or emptied member promises the ensemble's epoch, however high, before it gets any data.
+    if (known > 0 && !isReachable(accepted, known)) {
       throw new StorageError(
         `${this.#name(ACCEPTED)} holds ${accepted}, which is too high for data that ends in epoch ${known}. ` +
           `Read the file acceptedEpoch on every other member, also on those that are stopped. ` +

@@ -32,6 +32,8 @@ export type Relation = "shared" | "dropped" | "other" | "unknown";
 
 /** This many fit into a packet under the smallest jute.maxbuffer. */
 const SPANS_MAX = 32;
+/** A zxid has up to 53 bits. */
+const SPAN_LINE = /^span (1?[0-9a-f]{1,13}) (1?[0-9a-f]{1,13}) ([0-9a-f]{1,8})$/gm;
 
 export function spanOf(spans: Spans, zxid: Zxid): Span | undefined {
   const span = spans.findLast(({ from }) => from <= zxid);
@@ -110,7 +112,7 @@ export function formatSpans(spans: Spans): string {
 
 /** Other lines are skipped. A list that is out of order counts as none. */
 export function parseSpans(text: string): Spans {
-  const spans = Array.from(text.matchAll(/^span ([0-9a-f]{1,13}) ([0-9a-f]{1,13}) ([0-9a-f]{1,8})$/gm), (match) => ({
+  const spans = Array.from(text.matchAll(SPAN_LINE), (match) => ({
     from: parseZxidHex(match[1]!)!,
     after: parseZxidHex(match[2]!)!,
     id: Number.parseInt(match[3]!, 16),

@@ -8,9 +8,9 @@
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
-import { epochOf, formatZxid } from "../base/zxid.ts";
+import { EPOCH_MAX, epochOf, formatZxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { EPOCHS_AHEAD_MAX } from "../storage/epochs.ts";
+import { BACKUP_EPOCH_MAX } from "../storage/epochs.ts";
 import type { Image } from "../storage/restore-files.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { invariant } from "../invariant.ts";
@@ -51,10 +51,12 @@ type State =
   /** The tree is this server's history. It waits for an established leader until `giveUpAt`. */
   | { readonly phase: "proposed"; readonly request: RestoreRequest; readonly zxid: Zxid; giveUpAt: Millis };
 
-/** Why no server can restore `image`, whatever its state. */
-export function whyUnusable({ tree }: Image): string | undefined {
+/** Why a server in `ownEpoch` cannot restore `image`. The restored tree gets the epoch after both of theirs. */
+export function whyUnusable({ tree }: Image, ownEpoch: number): string | undefined {
+  if (ownEpoch >= EPOCH_MAX) return "a restore needs a new epoch, and none is left";
   const epoch = epochOf(tree.lastProcessedZxid);
-  return epoch + 1 < EPOCHS_AHEAD_MAX ? undefined : `the snapshot's epoch ${epoch} is too high`;
+  if (epoch <= Math.max(ownEpoch, BACKUP_EPOCH_MAX)) return undefined;
+  return `the snapshot's epoch ${epoch} is too high: it would leave too few of the ${EPOCH_MAX} epochs`;
 }
 
 export function cannotTakePart(id: number): string {
@@ -90,8 +92,8 @@ export class Restore {
     return this.#state?.phase === "proposed" ? this.#state.giveUpAt : Infinity;
   }
 
-  request(request: RestoreRequest): void {
-    const reason = this.#state === undefined ? whyUnusable(request.image) : ANOTHER_RESTORE;
+  request(request: RestoreRequest, ownEpoch: number): void {
+    const reason = this.#state === undefined ? whyUnusable(request.image, ownEpoch) : ANOTHER_RESTORE;
     if (reason === undefined) this.#state = { phase: "new", request };
     else request.done({ kind: "refused", reason });
   }

@@ -165,7 +165,8 @@ function readDynamicFile(given: string, draft: ConfigDraft, source: ConfigSource
   }
   if (read.properties.length === 0) return undefined;
   const lines = read.properties.map((property) => `${property.key}=${property.value}`);
-  const version = /\.([0-9a-fA-F]{1,13})$/.exec(file)?.[1];
+  // A zxid has up to 53 bits.
+  const version = /\.(1?[0-9a-fA-F]{1,13})$/.exec(file)?.[1];
   if (version !== undefined) lines.push(`version=${version}`);
   const config = QuorumConfig.parse(lines.join("\n"));
   if ("error" in config)

@@ -1,7 +1,8 @@
 /** How an election message counts, given whose data its sender has. */
+import { EPOCH_MAX } from "../../base/zxid.ts";
 import { coversHistory } from "../../election/additions/demotion.ts";
 import type { Screened } from "../../election/host.ts";
-import { EPOCHS_AHEAD_MAX } from "../../storage/epochs.ts";
+import { isReachable } from "../../storage/epochs.ts";
 import { refusesLeaderOf, votingZxid } from "./own-report.ts";
 import type { Peer } from "./peers.ts";
 import type { Situation } from "./situation.ts";
@@ -33,6 +34,9 @@ export function isExcluded(s: Situation, peer: Peer): boolean {
 }
 
 /** An epoch that is far too high comes from a corrupt file. */
-export function isPlausible({ view }: Situation, peer: Peer): boolean {
-  return view.has(peer.id) && peer.acceptedEpoch <= EPOCHS_AHEAD_MAX;
+export function isPlausible({ view, self }: Situation, peer: Peer): boolean {
+  if (!view.has(peer.id) || peer.acceptedEpoch > EPOCH_MAX) return false;
+  // An emptied member knows the age of the ensemble only from the others.
+  const known = Math.max(self.acceptedEpoch, peer.currentEpoch, peer.copy.epoch);
+  return isReachable(peer.acceptedEpoch, known);
 }

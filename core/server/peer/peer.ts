@@ -109,7 +109,7 @@ export class PeerActor implements Actor, PortServer {
 
   /** Replaces the data of the whole ensemble with a backup. The restore begins at the next deadline. */
   requestRestore(request: RestoreRequest): void {
-    this.#parts.restore.request(request);
+    this.#parts.restore.request(request, this.epochs.accepted);
   }
 
   takeSnapshot(cx: Context): void {

@@ -13,7 +13,7 @@ import type { LearnerInfo } from "../../protocol/quorum-packets.ts";
 import { PROTOCOL_VERSION } from "../../protocol/quorum-packets.ts";
 import type { QuorumConfig } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import { EPOCHS_AHEAD_MAX } from "../../storage/epochs.ts";
+import { isReachable } from "../../storage/epochs.ts";
 
 /**
  * Why the sender of `info` cannot be a learner here; undefined if it can. `mine` is this server's acceptedEpoch. An
@@ -24,7 +24,7 @@ export function whyRefused(info: LearnerInfo, accepted: number, view: QuorumView
   if (info.protocolVersion !== PROTOCOL_VERSION) return `it speaks version ${info.protocolVersion} of the protocol`;
   if (info.serverId === view.myId) return "it has the id of this server";
   if (info.configVersion > view.current.version) return "it knows a newer configuration";
-  if (accepted < 0 || accepted > mine + EPOCHS_AHEAD_MAX) return `it says that it has accepted epoch ${accepted}`;
+  if (accepted < 0 || !isReachable(accepted, mine)) return `it says that it has accepted epoch ${accepted}`;
   return undefined;
 }
 

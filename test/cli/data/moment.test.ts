@@ -6,6 +6,7 @@ const local = (...parts: [number, number, number, number, number?, number?]) => 
 
 test.each([
   ["0x10000002A", { zxid: 0x10000002a }],
+  ["0x1fffff0000002a", { zxid: 0x1fffff0000002a }],
   ["14:30", { time: local(2, 10, 14, 30) }],
   [" 2:30pm ", { time: local(2, 10, 14, 30) }],
   ["yesterday 9pm", { time: local(2, 9, 21, 0) }],

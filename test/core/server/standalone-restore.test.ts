@@ -28,6 +28,10 @@ test("standalone restore: each gets an epoch above the backup's and the server's
   for (const [epoch, zxid] of [
     [5, z(6, 1)],
     [2, z(7, 1)],
+    [2 ** 20 + 5, z(2 ** 20 + 6, 1)],
+    [1_900_000, z(1_900_001, 1)],
+    // Only a server that is this old itself takes such a backup.
+    [1_900_001, z(1_900_002, 1)],
   ]) {
     const outcomes = restore(bench, epoch);
     bench.pass(100);
@@ -50,7 +54,7 @@ test("standalone restore: waits for a write that is being logged, takes no clien
 });
 
 test.each([
-  ["has an epoch that is too high", () => {}, 2 ** 20, "refused"],
+  ["has an epoch that is too high", () => {}, 2_000_000, "refused"],
   ["comes during a recovery", (bench) => ((bench.diskHeld = true), bench.restart()), 0, "refused"],
   ["comes while writes are refused", (bench) => ((bench.capacity = 0), new RawClient(bench)), 0, "refused"],
   ["has no room for the epoch", (bench) => (bench.capacity = 0), 0, "failed"],

@@ -339,7 +339,10 @@ test("leader: a request to lead changes nothing once the epoch has run out of zx
 function restoring() {
   const bench = new LeaderBench({ epoch: 1 });
   const told: string[] = [];
-  bench.restore.request({ image: new History(7).fill(3), veto: () => undefined, done: ({ kind }) => told.push(kind) });
+  bench.restore.request(
+    { image: new History(7).fill(3), veto: () => undefined, done: ({ kind }) => told.push(kind) },
+    1,
+  );
   bench.restore.asked();
   bench.event((cx) => bench.restore.onRoleEnded(cx, "", true));
   const one = bench.lead().join(1, { ...OURS, until: "announced" });

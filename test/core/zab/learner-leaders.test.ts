@@ -259,7 +259,7 @@ test("learner: it asks its own leader, and not Apache's, to hand over, and passe
   const told: unknown[] = [];
   for (const each of [apache, bench]) each.ask((cx, learner) => told.push(learner.requestLead(cx)));
   expect([apache.heard(), bench.heard().at(-1)!.type]).toEqual([[], "REQUESTLEAD"]);
-  bench.restore.request({ image: MINE, veto: () => undefined, done: (outcome) => told.push(outcome) });
+  bench.restore.request({ image: MINE, veto: () => undefined, done: (outcome) => told.push(outcome) }, 1);
   bench.restore.asked();
   bench.say(packet(PacketType.refuseLead, z("0:0"), encodeUtf8("no")), packet(PacketType.handOver, z("0:2")));
   expect(told).toEqual([expect.stringContaining("cannot take part"), undefined, { kind: "refused", reason: "no" }]);

@@ -13,7 +13,7 @@ const EVENTS: Record<string, (restore: Restore, cx: Context & { now: number }) =
   handover: (restore, cx) => restore.onRoleEnded(cx, "handed over", true),
   election: (restore, cx) => restore.onRoleEnded(cx, "no quorum", false),
   promise: (restore, cx) => restore.take(cx, z("5:1"), tree("0:0")),
-  secondRequest: (restore) => restore.request({ image: new History(), veto: () => undefined, done: () => {} }),
+  secondRequest: (restore) => restore.request({ image: new History(), veto: () => undefined, done: () => {} }, 1),
   promiseOverVeto: (restore, cx) => restore.take(cx, z("5:1"), tree("2:2")),
   store: (restore) => restore.onCommitPoint(),
   serve: (restore, cx) => restore.onServing(cx, 5, tree("5:1")),
@@ -41,11 +41,14 @@ test.each([
   const cx = { now: 0, facts: NO_FACTS } as never;
   const told: string[] = [];
   const image = { tree: { lastProcessedZxid: z(zxid) } } as never;
-  restore.request({
-    image,
-    veto: ({ restoredAt }) => (restoredAt ? "no" : undefined),
-    done: ({ kind }) => told.push(kind),
-  });
+  restore.request(
+    {
+      image,
+      veto: ({ restoredAt }) => (restoredAt ? "no" : undefined),
+      done: ({ kind }) => told.push(kind),
+    },
+    1,
+  );
   for (const event of events.match(/\w+/g) ?? []) {
     expect(told).toEqual([]);
     EVENTS[event]!(restore, cx);

@@ -219,6 +219,13 @@ test("a dynamic configuration file may list only members, and zoo.cfg may then l
   expect(refused("server.1=x")).toMatch(/^zoo\.cfg:4: dynamicConfigFile: PLACE\/zoo\.cfg\.dynamic: server\.1: /);
 });
 
+test("the version in the name of a dynamic configuration file may be of the last epoch", () => {
+  const name = "zoo.cfg.dynamic.1fffff00000002";
+  const lines = [...LIMITS, "reconfigEnabled=true", `dynamicConfigFile=${name}`];
+  const { server } = read(lines, { files: { [name]: THREE.join("\n") } });
+  expect(server.ensemble!.members).toMatch(/\nversion=1fffff00000002$/);
+});
+
 test("a zoo.cfg.dynamic.next file is used if it is newer, and ignored if it is older or torn", () => {
   const proposed = (next: string): string | undefined => {
     const files = { "zoo.cfg.dynamic.200000000": THREE.join("\n"), "zoo.cfg.dynamic.next": next };

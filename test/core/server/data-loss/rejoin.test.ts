@@ -371,8 +371,8 @@ test("a server that is no member does not keep an empty voter from voting", () =
   expect(emptied("1 2 3 4 5").meet(NEW).hear(9, intact(LAST)).disconnect(9).meet().says.zxid).toBe(0);
 });
 
-test("an emptied member takes no implausible epoch for a promise", () => {
-  expect(emptied().meet(intact(LAST), intact(LAST, { acceptedEpoch: 2 ** 30 })).says.acceptedEpoch).toBe(1);
+test.each([2_000_000, 2 ** 30])("an emptied member takes no implausible epoch for a promise: %i", (acceptedEpoch) => {
+  expect(emptied().meet(intact(LAST), intact(LAST, { acceptedEpoch })).says.acceptedEpoch).toBe(1);
 });
 
 test("an emptied member keeps a promise that only an absent voter has reported, also after a restart", () => {
