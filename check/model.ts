@@ -34,6 +34,8 @@ export interface Part<Input, Output> {
   readonly operations: readonly Operation<Input, Output>[];
   /** Operations that finished earlier and set up the state. They are applied in order; another part checks them. */
   readonly before?: readonly Operation<Input, Output>[];
+  /** @internal A state is a set of candidates, which any output may narrow. The search can then prune less. */
+  readonly outputsNarrow?: boolean;
 }
 
 /** One part for each `key` of an input. */

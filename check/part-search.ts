@@ -35,6 +35,7 @@ const IMPOSSIBLE = -1;
 export class PartSearch<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #name: string;
+  readonly #outputsNarrow: boolean;
   /** Sorted by call, with the unanswered ones last. Unanswered reads constrain nothing, and are left out. */
   readonly #operations: readonly Operation<Input, Output>[];
   readonly #answered: number;
@@ -68,16 +69,20 @@ export class PartSearch<State, Input, Output> {
   #longest: Int32Array | undefined;
   steps = 0;
 
-  constructor(model: Model<State, Input, Output>, { name, operations, before = [] }: Part<Input, Output>) {
+  constructor(
+    model: Model<State, Input, Output>,
+    { name, operations, before = [], outputsNarrow = false }: Part<Input, Output>,
+  ) {
     const isRead = ({ input, output }: Operation<Input, Output>): boolean => model.isRead?.(input, output) ?? false;
     const answered = operations.filter(({ returned }) => returned !== Infinity).sort(byCall);
     const unanswered = operations.filter((one) => one.returned === Infinity && !isRead(one)).sort(byCall);
     const all = [...answered, ...unanswered];
     this.#model = model;
     this.#name = name;
+    this.#outputsNarrow = outputsNarrow;
     this.#operations = all;
     this.#answered = answered.length;
-    this.#reads = Uint8Array.from(all, (one) => Number(isRead(one)));
+    this.#reads = Uint8Array.from(all, (one) => Number(!outputsNarrow && isRead(one)));
     this.#timeline = new Timeline(all, answered.length);
     this.#configurations = new Configurations(answered.length, unanswered.length);
     this.#placed = new Int32Array(all.length);
@@ -221,6 +226,7 @@ export class PartSearch<State, Input, Output> {
     const twin = this.#twins?.[i] ?? -1;
     if (twin < 0 || this.#configurations.has(this.#bitOf(twin))) return false;
     if (this.#operations[twin]!.called > this.#operations[this.#deadline]!.returned) return false;
+    if (this.#outputsNarrow && twin < this.#answered && i >= this.#answered) return false;
     // An answered twin may be impossible in this state, while an unanswered one may have any result.
     return i < this.#answered || twin >= this.#answered || this.#step(this.#state, twin) !== undefined;
   }

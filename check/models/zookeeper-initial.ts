@@ -1,19 +1,26 @@
 /** The model of ZooKeeper's tree, for a history that begins with nodes. */
+import type { Model } from "../model.ts";
 import { isRecord, textOf } from "../values.ts";
+import type { ZooKeeperInput, ZooKeeperOutput } from "./zookeeper-operations.ts";
 import { parentOf, partitionNodes } from "./zookeeper-parts.ts";
+import { mayReachMinusOne, withEitherLeader } from "./zookeeper-versions.ts";
 import type { InitialNode } from "./zookeeper.ts";
 import { treeWith, zookeeper } from "./zookeeper.ts";
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
+/** A version is negative after 2^31 writes. */
+const isVersion = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= -(2 ** 31);
 const FIELDS: ReadonlyMap<string, (value: unknown) => boolean> = new Map([
   ["data", (value) => typeof value === "string"],
-  ["version", isCount],
+  ["version", isVersion],
   ["counter", isCount],
   ["session", (value) => typeof value === "string" && !value.startsWith("/")],
 ]);
 
 /** `initial` has the data of each path, or its {@link InitialNode}. Parents that it leaves out are empty. */
-export function zookeeperWith(initial: Readonly<Record<string, unknown>>): typeof zookeeper {
+export function zookeeperWith(
+  initial: Readonly<Record<string, unknown>>,
+): Model<unknown, ZooKeeperInput, ZooKeeperOutput> {
   const nodes = new Map<string, InitialNode>();
   const add = (path: string): void => {
     if (path !== "/" && !nodes.has(parentOf(path))) add(parentOf(path));
@@ -24,6 +31,7 @@ export function zookeeperWith(initial: Readonly<Record<string, unknown>>): typeo
     add(path);
   }
   const tree = treeWith(nodes);
+  if ([...nodes.values()].some(mayReachMinusOne)) return withEitherLeader(tree, nodes);
   return { ...zookeeper, init: () => tree, partition: (operations) => partitionNodes(operations, nodes) };
 }
 

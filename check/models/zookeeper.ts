@@ -19,7 +19,7 @@ interface Node {
 }
 /** A session's state: a map whose keys are the paths of its ephemeral nodes, or "ended". */
 type Session = Nodes | "ended";
-type Nodes = CanonicalMap<Node | Session>;
+export type Nodes = CanonicalMap<Node | Session>;
 
 /** The errors that the model predicts. Any other error is accepted without a check. */
 const ERRORS = ["NONODE", "NODEEXISTS", "BADVERSION", "NOTEMPTY", "NOCHILDRENFOREPHEMERALS"];
@@ -27,6 +27,11 @@ const FRESH = { data: "", version: 0, children: 0, created: 0, session: undefine
 /** The built-in nodes, which cannot be deleted. */
 const RESERVED = ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"];
 const DONE: ZooKeeperOutput = {};
+/** A parent's counter stops here. */
+const CREATED_MAX = 2 ** 31 - 1;
+
+/** The version that follows -2: 0 if Vivarium or Apache 3.10 leads, and -1 if an earlier release of either does. */
+type Restart = 0 | -1;
 
 interface Outcome {
   readonly nodes: Nodes;
@@ -41,12 +46,7 @@ interface Outcome {
  */
 export const zookeeper: Model<Nodes, ZooKeeperInput, ZooKeeperOutput> = {
   init: () => CanonicalMap.empty(textOfEntry),
-  step(nodes, input, recorded) {
-    const output = withCanonicalError(recorded);
-    if (output?.error !== undefined && !ERRORS.includes(output.error)) return nodes;
-    const outcome = apply(nodes, input);
-    return output === undefined || agrees(output, outcome.answer) ? outcome.nodes : undefined;
-  },
+  step: stepWith(0),
   keyOf: (nodes) => nodes.id,
   isRead: ({ f }, output) => f === "getData" || f === "exists" || f === "check" || output?.error !== undefined,
   partition: partitionNodes,
@@ -56,6 +56,15 @@ export const zookeeper: Model<Nodes, ZooKeeperInput, ZooKeeperOutput> = {
   },
   complaint: nodeComplaint,
 };
+
+export function stepWith(restart: Restart): typeof zookeeper.step {
+  return (nodes, input, recorded) => {
+    const output = withCanonicalError(recorded);
+    if (output?.error !== undefined && !ERRORS.includes(output.error)) return nodes;
+    const outcome = apply(nodes, input, restart);
+    return output === undefined || agrees(output, outcome.answer) ? outcome.nodes : undefined;
+  };
+}
 
 /** Libraries spell NONODE as NoNode, NO_NODE, NoNodeError or NoNodeException. */
 function withCanonicalError(output: ZooKeeperOutput | undefined): ZooKeeperOutput | undefined {
@@ -89,16 +98,16 @@ export function treeWith(initial: ReadonlyMap<string, InitialNode>): Nodes {
   return nodes;
 }
 
-function apply(nodes: Nodes, input: ZooKeeperInput): Outcome {
+function apply(nodes: Nodes, input: ZooKeeperInput, restart: Restart): Outcome {
   switch (input.f) {
     case "create":
       return create(nodes, input);
     case "setData":
     case "delete":
     case "check":
-      return change(nodes, input);
+      return change(nodes, input, restart);
     case "multi":
-      return multi(nodes, input.operations);
+      return multi(nodes, input.operations, restart);
     case "closeSession":
       return closeSession(nodes, input.session);
     case "getData":
@@ -125,19 +134,20 @@ function create(nodes: Nodes, input: NodeWrite & { readonly f: "create" }): Outc
     if (owned === "ended") return refused(nodes, "SESSIONEXPIRED");
     after = after.with(session, owned.with(path, FRESH));
   }
-  const { children, created } = parent;
-  after = after.with(parentPath, { ...parent, children: children + 1, created: created + 1 });
+  const created = parent.created === CREATED_MAX ? CREATED_MAX : parent.created + 1;
+  after = after.with(parentPath, { ...parent, children: parent.children + 1, created });
   return { nodes: after.with(path, { ...FRESH, data, session }), answer: { path, version: 0 } };
 }
 
-function change(nodes: Nodes, input: Exclude<NodeWrite, { readonly f: "create" }>): Outcome {
+function change(nodes: Nodes, input: Exclude<NodeWrite, { readonly f: "create" }>, restart: Restart): Outcome {
   const { path, version = -1 } = input;
   const node = nodeAt(nodes, path);
   if (node === undefined) return refused(nodes, "NONODE");
   if (version !== -1 && version !== node.version) return refused(nodes, "BADVERSION");
   if (input.f === "check") return { nodes, answer: DONE };
   if (input.f === "delete") return node.children > 0 ? refused(nodes, "NOTEMPTY") : remove(nodes, path, node);
-  const changed = { ...node, version: (node.version + 1) | 0, data: input.data ?? "" };
+  const next = node.version === -2 ? restart : (node.version + 1) | 0;
+  const changed = { ...node, version: next, data: input.data ?? "" };
   return { nodes: nodes.with(path, changed), answer: { version: changed.version } };
 }
 
@@ -153,11 +163,11 @@ function remove(nodes: Nodes, path: string, { session }: Node): Outcome {
 }
 
 /** Applies all operations or none (Java: DataTree.processTxn, case multi). */
-function multi(nodes: Nodes, operations: readonly NodeWrite[]): Outcome {
+function multi(nodes: Nodes, operations: readonly NodeWrite[], restart: Restart): Outcome {
   const results: ZooKeeperOutput[] = [];
   let after = nodes;
   for (const [failed, operation] of operations.entries()) {
-    const outcome = apply(after, operation);
+    const outcome = apply(after, operation, restart);
     const { error } = outcome.answer;
     if (error !== undefined) return { nodes, answer: { error, failed } };
     after = outcome.nodes;

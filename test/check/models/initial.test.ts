@@ -60,3 +60,55 @@ test("a tree with initial nodes gets the same verdict in parts as when it is che
   });
   fc.assert(property, { numRuns: 1000 });
 });
+
+const set = (version, expected = -1) => [{ f: "setData", path: "/a", version: expected }, { version }];
+const get = (version) => [{ f: "exists", path: "/a" }, { version }];
+
+test.each([
+  ["wraps", 2 ** 31 - 1, [set(-(2 ** 31))], "linearizable"],
+  ["skips -1", -3, [set(-2), set(0, -2), set(1, 0)], "linearizable"],
+  ["passes -1, as on Apache 3.9", -3, [set(-2), set(-1, -2), get(-1), set(0)], "linearizable"],
+  ["skips -1 unseen", -2, [set(), set(), get(1)], "linearizable"],
+  ["passes -1 unseen", -2, [set(), set(), get(0)], "linearizable"],
+  ["is both -1 and 0", -2, [set(), get(-1), get(0)], "violation"],
+  ["is 0 twice", -2, [set(0), set(0)], "violation"],
+  ["skips 0", -2, [set(-1), set(1)], "violation"],
+  ["skips -2", -3, [set(-1)], "violation"],
+])("the verdict on a version that %s", (_, version, calls, verdict) => {
+  const model = withInitial(zookeeper, { "/a": { version } });
+  for (const check of [findOrder, verifyOrder]) expect(check(inTurn(calls), model).kind).toBe(verdict);
+});
+
+test("a read of the last version before -1 may share its order with the write that it shows", () => {
+  const { operations } = inTurn([get(-2), set(-2)]);
+  const history = { operations: operations.map((one, process) => ({ ...one, process, returned: 9, order: 1 })) };
+  const model = withInitial(zookeeper, { "/a": { version: -3 } });
+  for (const check of [findOrder, verifyOrder]) expect(check(history, model).kind).toBe("linearizable");
+});
+
+test("overlapping and unanswered calls around version -1 check, whether or not the leader skips it", () => {
+  const model = withInitial(zookeeper, { "/a": { version: -3 } });
+  const call = fc.record({
+    kind: fc.constantFrom("read", "write", "conditional"),
+    reply: fc.constantFrom("whole", "without version", "lost"),
+    overlap: fc.nat(4),
+  });
+  const property = fc.property(fc.constantFrom(-1, 0), fc.array(call), (restart, calls) => {
+    let version = -3;
+    const operations = calls.map(({ kind, reply, overlap }, i) => {
+      const [input] = kind === "read" ? get() : set(undefined, kind === "write" ? -1 : version);
+      if (kind !== "read") version = version === -2 ? restart : version + 1;
+      const sent = { process: i, input, called: i - overlap, returned: Infinity };
+      return reply === "lost" ? sent : { ...sent, returned: i + overlap, output: reply === "whole" ? { version } : {} };
+    });
+    fc.pre(calls.some(({ reply }) => reply !== "lost"));
+    expect(findOrder({ operations }, model).kind).toBe("linearizable");
+  });
+  fc.assert(property, { numRuns: 2000 });
+});
+
+test("a full counter repeats its last number", () => {
+  const create = (path) => [{ f: "create", path, sequential: true }, { path: `${path}2147483647` }];
+  const model = withInitial(zookeeper, { "/": { counter: 2 ** 31 - 1 } });
+  expect(findOrder(inTurn([create("/a"), create("/b")]), model).kind).toBe("linearizable");
+});
