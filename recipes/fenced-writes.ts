@@ -34,7 +34,7 @@ export class FencedWrites {
       return this.#track(version, zk.multi([{ type: "delete", path, version }, ...writes]));
     };
     const create = { type: "create", path, data, acl, mode: "ephemeral" } as const;
-    const skips = this.#skipsFrom(0, data);
+    const skips = this.#skipsFrom([0], data);
     if (skips.length === 0) return void (await send([create]));
     try {
       await send([{ ...create, data: null }, ...skips]);
@@ -47,7 +47,7 @@ export class FencedWrites {
 
   async setData(zk: ZooKeeper, data: Data, version: number): Promise<void> {
     const path = this.#path;
-    const skips = this.#skipsFrom(version + 1, data);
+    const skips = this.#skipsFrom(versionsAfter(version), data);
     if (skips.length === 0) await this.#track(version, zk.setData(path, data, { version, ...ONCE }));
     else await this.#track(version, zk.multi([{ type: "setData", path, data: null, version }, ...skips]));
   }
@@ -60,13 +60,11 @@ export class FencedWrites {
     return LOST_VERSIONS.get(this.#sessions)?.get(this.#path) ?? [];
   }
 
-  /** The writes that take the node from `version` to one that no lost write names. Only the last has the data. */
-  #skipsFrom(version: number, data: Data): WriteOperation[] {
-    const lost = this.#lost;
-    const skips: WriteOperation[] = [];
-    for (let next = version; lost.includes(next); next++)
-      skips.push({ type: "setData", path: this.#path, data: lost.includes(next + 1) ? null : data });
-    return skips;
+  /** The writes that take the node from any of `versions` to one that no lost write names. Only the last has the data. */
+  #skipsFrom(versions: readonly number[], data: Data): WriteOperation[] {
+    if (!versions.some((version) => this.#lost.includes(version))) return [];
+    const later = this.#skipsFrom(versions.flatMap(versionsAfter), data);
+    return [{ type: "setData", path: this.#path, data: later.length > 0 ? null : data }, ...later];
   }
 
   async #track(version: number, write: Promise<unknown>): Promise<void> {
@@ -84,4 +82,9 @@ export class FencedWrites {
     const others = this.#lost.filter((other) => other !== version);
     remember(byPath, this.#path, [...others, version].slice(-VERSIONS_MAX));
   }
+}
+
+/** The versions that a write may lead to. They wrap at 2^31, and only some servers skip -1. */
+function versionsAfter(version: number): number[] {
+  return version === -2 ? [-1, 0] : [(version + 1) | 0];
 }

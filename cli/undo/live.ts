@@ -22,6 +22,11 @@ export interface Session {
   readonly signal: AbortSignal;
 }
 
+/** Versions wrap, so this takes the shorter way round. Negative if `to` is the earlier one. */
+export function versionsBetween(from: number, to: number): number {
+  return (to - from) | 0;
+}
+
 /** The number of the next sequential child. A stat's cversion counts creates and deletes. */
 export function counterOf({ cversion, numChildren }: Stat): number {
   return ((cversion + numChildren) >>> 0) / 2;

@@ -6,7 +6,7 @@ import { CommandError } from "../shell/types.ts";
 import { isOpenToAll } from "./acls.ts";
 import { decideAdvance, looksForNewer } from "./decide.ts";
 import { recallEarlier } from "./earlier.ts";
-import { compare, groupBy, inWindow, NODES_IN_FLIGHT, unless } from "./live.ts";
+import { compare, groupBy, inWindow, NODES_IN_FLIGHT, unless, versionsBetween } from "./live.ts";
 import { findNewer } from "./newer.ts";
 import type { Import } from "./outcome.ts";
 import { fullPath, namesOf, sequenceOf } from "./paths.ts";
@@ -136,13 +136,22 @@ function addAdvances(plan: Plan, nodes: readonly ExportedNode[]): void {
     add("counter", node, counter ?? guessCounter(children), (live?.counter ?? 0) + created);
     // With other data at the exported version, a conditional write from before the mistake would succeed.
     if (versions && version !== 0 && live?.isEphemeral !== true && !unfilled.has(node))
-      add("version", node, (version >>> 0) + Number(kept.has(node)), (live?.version ?? 0) >>> 0);
+      add("version", node, wantedVersion(plan, node) + Number(kept.has(node)), (live?.version ?? 0) >>> 0);
     const needed =
       (created > 0 || (counters && Boolean(counter)) ? Perms.CREATE | Perms.DELETE : 0) |
       (counters && (counter ?? 0) > created ? Perms.READ : 0) |
       (versions && version !== 0 ? Perms.READ | Perms.WRITE : 0);
     if (live === undefined && needed !== 0 && !isOpenToAll(node.acl, needed)) plan.guarded.add(node);
   }
+}
+
+/** The exported version, on the scale of the unsigned live one. One of the two may have begun again at 0. */
+function wantedVersion(plan: Plan, node: ExportedNode): number {
+  const live = plan.live.get(node);
+  // A node that is created again has all the way to go.
+  if (live?.isOriginal !== true || live.version === undefined) return node.version >>> 0;
+  const steps = versionsBetween(live.version, node.version);
+  return steps <= plan.choices.limit ? (live.version >>> 0) + steps : node.version >>> 0;
 }
 
 /** A counter has 31 bits, so a greater number is part of an ordinary name. */
