@@ -209,8 +209,7 @@ export class PendingChanges {
     if (skipped.size > 0) nodes = nodes.filter((node) => !skipped.has(node));
     if (nodes.length > 0) this.#closing.set(session, zxid);
     if (this.#digestEnabled) for (const node of nodes) this.digest.subtract(tree.digestOf(node));
-    if (this.quotas !== undefined)
-      for (const node of nodes) this.quotas.onDeleted(tree.path(node), tree.dataLength(node));
+    this.quotas?.onSessionClosed(session, nodes);
     const paths: string[] = [];
     for (const before of changed.values()) {
       if (!before.exists) continue;

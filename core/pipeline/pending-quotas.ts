@@ -2,18 +2,20 @@
  * The quotas as they will be once all outstanding txns are applied. So a write gets the result that it would get if it
  * waited for all earlier ones. Java checks against the applied txns only, and pipelined writes exceed its limits.
  *
- * The three `on…` methods predict those of tree/quotas.ts. A server has this only with `enforceQuota`.
+ * The `on…` methods predict those of tree/quotas.ts. A server has this only with `enforceQuota`.
  */
 import { Deque } from "../base/deque.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
 import type { Zxid } from "../base/zxid.ts";
-import type { DataTree } from "../tree/data-tree.ts";
+import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import type { Usage } from "../tree/node-table.ts";
+import { QUOTA_PATH } from "../tree/paths.ts";
 import { PrefixMap } from "../tree/prefix-map.ts";
 import type { QuotaExcess, QuotaLimits } from "../tree/quotas.ts";
 import { LIMITS, STATS, excessOf, formatQuota, limitedPath, parseLimits, parseUsage } from "../tree/quotas.ts";
 import type { Audit } from "../verify.ts";
+import { lessNode, PendingClose } from "./pending-close.ts";
 
 const NOTHING: Usage = { count: 0, bytes: 0 };
 
@@ -49,6 +51,8 @@ export class PendingQuotas {
   readonly #root = new Subtree(undefined, "");
   /** In zxid order. */
   readonly #changes = new Deque<Change>();
+  /** In zxid order too. The subtrees do not count their nodes. */
+  readonly #closes = new Deque<PendingClose>();
   /** The txn that is being prepared, and the steps that take it back. */
   #zxid: Zxid;
   readonly #undo: (() => void)[] = [];
@@ -82,11 +86,43 @@ export class PendingQuotas {
   }
 
   onDeleted(path: string, bytes: number): void {
+    this.#forgetQuotaNode(path);
+    this.#onUsageChanged(path, { count: -1, bytes: -bytes });
+  }
+
+  /**
+   * Like {@link onDeleted} for each of `nodes`, which have no pending change. There may be very many, so this records
+   * one change for each quota, and none for a node. A closeSession is never rolled back.
+   */
+  onSessionClosed(session: bigint, nodes: readonly NodeRef[]): void {
+    if (nodes.length === 0) return;
+    const tree = this.#tree;
+    this.#closes.push(new PendingClose(tree, this.#zxid, session, nodes));
+    const byQuota = new KeyedMap<string, Usage>();
+    for (const node of this.#mayAffectQuotas(nodes)) {
+      const path = tree.path(node);
+      this.#forgetQuotaNode(path);
+      const prefix = this.#limits.longestPrefixOf(path)?.[0];
+      if (prefix !== undefined) byQuota.set(prefix, lessNode(byQuota.get(prefix), tree.dataLength(node)));
+    }
+    for (const [prefix, growth] of byQuota) this.#grow(prefix, growth);
+  }
+
+  /** Leaves out the nodes that neither are under a quota nor define one, if that is cheaper than building their paths. */
+  #mayAffectQuotas(nodes: readonly NodeRef[]): readonly NodeRef[] {
+    if (this.#limits.size > nodes.length) return nodes;
+    const tree = this.#tree;
+    const paths = [QUOTA_PATH, ...this.#limits.entries.keys()];
+    const tops = new Set(paths.map((path) => tree.find(path)));
+    return nodes.filter((node) => isWithin(tree, node, tops));
+  }
+
+  /** Does nothing unless `path` is that of a limits or stats node. */
+  #forgetQuotaNode(path: string): void {
     const limited = limitedPath(path, LIMITS);
     if (limited !== undefined) this.#setLimits(limited, undefined);
     const counted = limitedPath(path, STATS);
     if (counted !== undefined) this.#setStats(counted, "deleted");
-    this.#onUsageChanged(path, { count: -1, bytes: -bytes });
   }
 
   onDataChanged(path: string, data: Uint8Array | null, bytesBefore: number): void {
@@ -109,12 +145,16 @@ export class PendingQuotas {
       this.#changes.shift();
       addUpwards(next.at, -1, -next.growth.count, -next.growth.bytes);
     }
+    while ((this.#closes.peek()?.zxid ?? Infinity) <= zxid) this.#closes.shift();
   }
 
   #onUsageChanged(path: string, growth: Usage): void {
     this.#record(path, growth);
     const prefix = this.#limits.longestPrefixOf(path)?.[0];
-    if (prefix === undefined) return;
+    if (prefix !== undefined) this.#grow(prefix, growth);
+  }
+
+  #grow(prefix: string, growth: Usage): void {
     const used = this.#usageOf(prefix);
     if (used !== undefined) this.#setStats(prefix, sum(used, growth));
   }
@@ -127,7 +167,13 @@ export class PendingQuotas {
 
   #recount(prefix: string): Usage {
     const top = this.#tree.find(prefix);
-    return sum(top === NO_NODE ? NOTHING : this.#tree.usage(top), this.#find(prefix) ?? NOTHING);
+    return sum(top === NO_NODE ? NOTHING : this.#usageAfterCloses(top), this.#find(prefix) ?? NOTHING);
+  }
+
+  #usageAfterCloses(top: NodeRef): Usage {
+    let usage = this.#tree.usage(top);
+    for (const close of this.#closes.toArray()) usage = sum(usage, close.growthOf(top) ?? NOTHING);
+    return usage;
   }
 
   #setLimits(prefix: string, limits: QuotaLimits | undefined): void {
@@ -167,8 +213,10 @@ export class PendingQuotas {
   verify(audit: Audit, lastZxid: Zxid): void {
     const applied = this.#tree.lastProcessedZxid;
     const changes = this.#changes.toArray();
-    for (const { zxid } of changes)
+    const closes = this.#closes.toArray();
+    for (const { zxid } of [...changes, ...closes])
       audit.holds(zxid > applied && zxid <= lastZxid, "a pending change of usage belongs to an outstanding txn");
+    for (const close of closes) close.verify(audit);
     const total = changes.reduce((before, { growth }) => sum(before, growth), NOTHING);
     audit.equal("the number of pending changes of usage", this.#root.changes, changes.length);
     audit.equal("the nodes that pending changes add", this.#root.count, total.count);
@@ -180,6 +228,11 @@ export class PendingQuotas {
       Array.from(all, ([prefix, limits]) => `${prefix} ${formatQuota(limits)}`);
     audit.sameItems("the predicted limits of quotas", lines(this.#limits.entries), lines(this.#tree.quotaLimits));
   }
+}
+
+function isWithin(tree: DataTree, node: NodeRef, tops: ReadonlySet<NodeRef>): boolean {
+  for (let at = node; at !== NO_NODE; at = tree.parent(at)) if (tops.has(at)) return true;
+  return false;
 }
 
 function namesOf(path: string): string[] {

@@ -102,3 +102,29 @@ testWith(
   await stop();
   expect(await (await serveWithin(site, port, LIMIT)).zk.exists("/n0")).toBeTruthy();
 });
+
+test("with enforceQuota, a heap of 40 MiB is enough to end a session with 100,000 ephemeral nodes", async () => {
+  const port = await freePort();
+  const site = new Site(`clientPort=${port}`, "enforceQuota=true");
+  const child = spawn(process.execPath, ["--max-old-space-size=40", COMMAND, "serve", site.file]);
+  const ended = once(child, "close");
+  onTestFinished(async () => void (child.kill("SIGKILL"), await ended));
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (site.log += text));
+  await eventually(() => expect(site.log).toContain("listening"));
+  const [owner, other] = await Promise.all([1, 2].map(() => connect(`127.0.0.1:${port}`, { sessionTimeout: 40_000 })));
+  for (const zk of [owner, other]) onTestFinished(() => zk.close());
+  const quota = "/zookeeper/quota/limited";
+  for (const path of ["/free", "/limited", quota]) await owner.create(path);
+  for (let i = 0; i < 100; i++) {
+    const parent = i % 2 === 0 ? "/free" : "/limited";
+    const batch = owner.transaction();
+    for (let j = 0; j < 1000; j++) batch.create(`${parent}/instance-${i}-${j}`, "", { mode: "ephemeral" });
+    await batch.commit();
+  }
+  await owner.create(`${quota}/zookeeper_limits`, "countHardLimit=2");
+  await owner.create(`${quota}/zookeeper_stats`);
+  await owner.close();
+  await other.create("/limited/fits");
+  await expect(other.create("/limited/exceeds")).rejects.toThrow("QUOTAEXCEEDED");
+  expect(await other.getChildren("/free")).toEqual([]);
+});

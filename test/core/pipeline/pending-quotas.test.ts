@@ -1,5 +1,6 @@
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { Deque } from "../../../core/base/deque.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { ApplyStage } from "../../../core/pipeline/apply.ts";
@@ -116,6 +117,56 @@ test("without enforceQuota, no usage is predicted", () => {
   expect(new Pipeline(false).prepare.pending.quotas).toBeUndefined();
 });
 
+const EPHEMERAL = 1;
+
+test.each([
+  ["its parent", "/a", 2],
+  ["an ephemeral node itself", "/a/mine", 0],
+  ["another session's node", "/a/theirs", 1],
+])("a quota that is set on %s counts a pending end of the session", (_, prefix, count) => {
+  const server = new Pipeline();
+  server.write(create("/a"), create("/a/theirs", 0, EPHEMERAL), create(QUOTA));
+  server.openSession();
+  server.write(create("/a/mine", 5, EPHEMERAL), create("/a/changed", 6, EPHEMERAL));
+  server.apply();
+  server.write(set("/a/changed", 7));
+  server.replaceSession();
+  const at = `/zookeeper/quota${prefix}`;
+  server.write(create(at));
+  server.write(create(`${at}/zookeeper_limits`, "count=0,bytes=0"), create(`${at}/zookeeper_stats`));
+  const { quotas } = server.prepare.pending;
+  expect(quotas.quotaExcess(prefix, 0, 1).usage).toBe(count + 1);
+  expect(quotas.quotaExcess(prefix, 1, 0).usage).toBe(1);
+});
+
+test("an ephemeral stats node ends with its session, also before there is any limit", () => {
+  const server = new Pipeline();
+  server.write(create("/a"), create(QUOTA), create(`${QUOTA}/zookeeper_stats`, 0, EPHEMERAL));
+  server.apply();
+  server.replaceSession();
+  server.write(create(`${QUOTA}/zookeeper_limits`, "countHardLimit=1"));
+  expect(server.write(create("/a/b"))).toBe("OK");
+});
+
+test.each([
+  ["without a quota", "/a", []],
+  ["with a quota elsewhere", "/b", quota("countHardLimit=9999")],
+  ["under a quota", "/a", quota("countHardLimit=9999")],
+])("%s, the end of a session queues no more changes for ten times the nodes and parents", (_, top, quotaNodes) => {
+  const queuedFor = (count) => {
+    const server = new Pipeline();
+    server.write(create("/a"), create("/b"), ...quotaNodes);
+    for (let i = 0; i < count; i++) server.write(create(`${top}/${i}`), create(`${top}/${i}/owner`, 1, EPHEMERAL));
+    server.apply();
+    const push = vi.spyOn(Deque.prototype, "push");
+    server.replaceSession();
+    const queued = push.mock.calls.length;
+    push.mockRestore();
+    return queued;
+  };
+  expect(queuedFor(500)).toBe(queuedFor(50));
+});
+
 const path = fc.constantFrom("/a", "/a/b", "/a/c", "/a/b/c", "/a/b/d", "/ab");
 const quotaNode = fc.constantFrom(
   ...[QUOTA, `${QUOTA}/b`].flatMap((at) => [`${at}/zookeeper_limits`, `${at}/zookeeper_stats`]),
@@ -129,7 +180,7 @@ const changeOf = (node, data, flags) =>
   );
 const op = fc.oneof(
   { weight: 2, arbitrary: changeOf(path, fc.nat(9), fc.nat(3)) },
-  changeOf(quotaNode, quotaText, fc.constant(0)),
+  changeOf(quotaNode, quotaText, fc.constantFrom(0, 0, EPHEMERAL)),
 );
 const step = fc.record({
   ops: fc.array(op, { maxLength: 2 }),
