@@ -1,4 +1,5 @@
 /** `vivarium data verify` and `print`. Both only read, and return whether everything is intact. */
+import fs from "node:fs";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { startFailure } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
@@ -6,6 +7,7 @@ import type { LogFile } from "../../core/storage/files.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { checkSeedFinished } from "../../net/directories/data-directory.ts";
+import { unlessPurged } from "../../net/data/live-files.ts";
 import { kindOfFile, readLog, readSnapshot } from "../../net/data/read-files.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
 import type { Outlook } from "../../net/data/dry-runs.ts";
@@ -47,19 +49,22 @@ export interface Verdict {
 
 export function verdictOn(config: ServeConfig): Verdict {
   checkSeedFinished(config);
-  const { snapshots, logs } = historyOf(config);
+  const earlierSizes = new Map(historyOf(config).snapshots.map(({ file, size }) => [file, size]));
   const { start, loss, harmless } = predictStart(config);
+  const { snapshots, logs } = historyOf(config);
   const served = loss === undefined || start instanceof StorageError ? Infinity : start.zxid;
   // What a start discards without loss is not damage: a tail that was never synced, or leftovers of an interrupted
   // TRUNC or SNAP.
   const files: DataRecord[] = [
-    ...snapshots.toReversed().map(({ file }) => {
-      const { damage, ...record } = verifySnapshot(pathOf(config, file), config);
+    ...snapshots.toReversed().flatMap(({ file }) => {
+      const found = unlessPurged(() => verifySnapshot(pathOf(config, file), config, earlierSizes.get(file)));
+      if (found === undefined) return [];
+      const { damage, ...record } = found;
       return { ...record, [harmless.removed.has(file) ? "discarded" : "damage"]: damage };
     }),
-    ...logs.map(({ file }, i) => {
+    ...logs.flatMap(({ file }, i) => {
       const kept = harmless.removed.has(file) ? 0 : (harmless.lengths.get(file) ?? Infinity);
-      return verifyLog(pathOf(config, file), config, { kept, served }, logs[i + 1]);
+      return unlessPurged(() => verifyLog(pathOf(config, file), config, { kept, served }, logs[i + 1])) ?? [];
     }),
   ];
   const recovery = { ...predictionOf(start, config), ...(loss !== undefined && { loss }) };
@@ -77,8 +82,14 @@ function predictionOf(dryRun: Outlook | StorageError, config: ServeConfig): Verd
   };
 }
 
-function verifySnapshot(file: string, { server }: ServeConfig): DataRecord {
+/** Undefined for a snapshot that is still being written. Apache's server does that under the final name. */
+function verifySnapshot(
+  file: string,
+  { server }: ServeConfig,
+  earlierSize: number | undefined,
+): DataRecord | undefined {
   const read = readSnapshot(file, server);
+  if ("damage" in read && fs.statSync(file).size !== earlierSize) return undefined;
   return {
     type: "snapshot",
     file,

@@ -7,6 +7,7 @@ import { logsIn, snapshotsIn } from "../../core/storage/files.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import type { Kept } from "../../net/data/kept.ts";
 import { findKept } from "../../net/data/kept.ts";
+import { unlessPurged } from "../../net/data/live-files.ts";
 import { originalName, readLog, readSnapshot } from "../../net/data/read-files.ts";
 import type { DataRecord } from "./records.ts";
 import { hex, recordLine, say } from "./records.ts";
@@ -14,7 +15,8 @@ import { hex, recordLine, say } from "./records.ts";
 export const NO_WRITES: ReadonlySet<number> = new Set([OpCode.createSession, OpCode.closeSession, OpCode.error]);
 
 export async function listKept(config: ServeConfig, json: boolean): Promise<boolean> {
-  const records = (await findKept(config.dataDir, config.dataLogDir)).map((kept) => recordOf(kept, config));
+  const sets = await findKept(config.dataDir, config.dataLogDir);
+  const records = sets.flatMap((kept) => unlessPurged(() => recordOf(kept, config)) ?? []);
   if (json) await say(JSON.stringify({ kept: records }));
   else if (records.length === 0) await say("No files are kept.");
   else for (const record of records) await say(recordLine(record));

@@ -158,6 +158,17 @@ export class TxnLogReader {
     this.lacksHeader = false;
   }
 
+  /** After `damaged`: forgets the damage, and wants the bytes from its place on again. */
+  rereadDamage(): void {
+    this.wantedOffset = this.damageOffset;
+    this.wantedLength = this.#chunk;
+    this.#inHeader = this.damageOffset === 0;
+    this.#isHeaderless = false;
+    this.#tornAt = this.#intactAt = -1;
+    this.damage = "";
+    this.isTorn = this.isHole = this.isFragment = false;
+  }
+
   /** After `damaged`: goes on at the intact entry behind the damage. False if none was found. */
   skipDamage(): boolean {
     if (this.#intactAt < 0) return false;

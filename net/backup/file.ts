@@ -19,6 +19,7 @@ import type { ServeConfig } from "../config/file.ts";
 import { configFromSettings } from "../config/file.ts";
 import { dataFiles } from "../directories/data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";
+import { confirmed } from "../data/live-files.ts";
 import type { Damage } from "../data/read-files.ts";
 import { compressionIn, originalName, readSnapshot } from "../data/read-files.ts";
 import { runJobReadOnly } from "../data/read-only-host.ts";
@@ -89,7 +90,10 @@ export function readBackupDirectory(snapshots: string, logs: string, config: Ser
       "jute.maxbuffer": config.juteMaxBuffer,
       extendedTypesEnabled: config.extendedTypesEnabled,
     });
-    const recovered = runJobReadOnly(source, (io) => recover(io, source.server));
+    const recovered = confirmed(
+      () => runJobReadOnly(source, (io) => recover(io, source.server)),
+      (result) => (result instanceof StorageError ? result.message : undefined),
+    );
     if (recovered instanceof StorageError) {
       const wouldStart = !(tryStart(source) instanceof StorageError);
       return { damage: wouldStart ? `${recovered.message}. ${SEED_WITHOUT_TAIL}` : recovered.message };

@@ -22,6 +22,7 @@ import { recover } from "../../core/storage/recovery.ts";
 import type { Salvaged } from "../../core/storage/salvage.ts";
 import { salvage } from "../../core/storage/salvage.ts";
 import type { DataConfig } from "./config.ts";
+import { confirmed } from "./live-files.ts";
 import type { Changes } from "./pretended-files.ts";
 import { noChanges } from "./pretended-files.ts";
 import { pathOf, runJobReadOnly, startConfig } from "./read-only-host.ts";
@@ -67,6 +68,13 @@ export interface Prediction {
 }
 
 export function predictStart(config: DataConfig): Prediction {
+  return confirmed(
+    () => predictOnce(config),
+    ({ start, loss }) => (start instanceof StorageError ? start.message : loss),
+  );
+}
+
+function predictOnce(config: DataConfig): Prediction {
   const server = startConfig(config);
   const lossless = runJobReadOnly(config, (io) => losslessConfig(io, server));
   if (lossless instanceof StorageError) throw lossless;

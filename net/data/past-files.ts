@@ -10,6 +10,7 @@ import { parseSpans } from "../../core/storage/lineage.ts";
 import type { PastFiles } from "../../core/storage/past/files.ts";
 import type { DataConfig } from "./config.ts";
 import { hasEpochs, historyOf } from "./dry-runs.ts";
+import { awaitWrite } from "./live-files.ts";
 import { compressionIn, originalName } from "./read-files.ts";
 import { pathOf } from "./read-only-host.ts";
 
@@ -57,7 +58,7 @@ function access(
   config: ServerConfig,
   locate: (file: FileName) => string,
   onDamage: OnDamage,
-): Pick<PastFiles, "config" | "read" | "onDamage"> {
+): Pick<PastFiles, "config" | "read" | "awaitWrite" | "onDamage"> {
   const reported = new Set<string>();
   return {
     config,
@@ -70,6 +71,7 @@ function access(
         fs.closeSync(fd);
       }
     },
+    awaitWrite: (file, waits) => awaitWrite(locate(file), waits),
     onDamage(file, damage) {
       if (!reported.has(`${file} ${damage}`)) onDamage(locate(file), damage);
       reported.add(`${file} ${damage}`);

@@ -9,11 +9,14 @@ import type { Compression, LogFile } from "../../core/storage/files.ts";
 import { KEPT_PREFIX } from "../../core/storage/kept-files.ts";
 import { compressionOf, logsIn } from "../../core/storage/files.ts";
 import { GZIP_MAGIC, SNAPPY_MAGIC } from "../../core/storage/formats.ts";
+import type { LiveLog } from "../../core/storage/live-log.ts";
+import { nextConfirmed } from "../../core/storage/live-log.ts";
 import type { FoundEntry } from "../../core/storage/log-scan.ts";
 import { intactEntries, valuesEnd } from "../../core/storage/log-scan.ts";
 import type { LoadedSnapshot } from "../../core/storage/snapshot-loading.ts";
 import { SnapshotReader } from "../../core/storage/snapshot-reader.ts";
 import { TxnLogReader } from "../../core/storage/txn-log-reader.ts";
+import { awaitWrite } from "./live-files.ts";
 
 export interface Damage {
   readonly damage: string;
@@ -32,14 +35,23 @@ const WINDOW_BYTES: number = 32 * 1024 * 1024;
 export function* readLog(file: string, config: ServerConfig, next?: LogFile): Generator<FoundEntry | LogDamage> {
   const first = logsIn([{ name: originalName(file), size: 0 }])[0]?.zxid ?? ZXID_ZERO;
   const reader = new TxnLogReader(first, config.juteMaxBuffer + config.juteMaxBufferExtra);
-  for (let step = reader.next(); step !== "damaged"; step = reader.next()) {
+  // It stays open, so that a purge does not interrupt the reading.
+  const fd = fs.openSync(file, "r");
+  const log: LiveLog = {
+    read: (offset, length) => readAt(fd, offset, length),
+    awaitWrite: (waits) => awaitWrite(file, waits),
+  };
+  try {
+    yield* entriesOf(log, reader, next);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+function* entriesOf(log: LiveLog, reader: TxnLogReader, next: LogFile | undefined): Generator<FoundEntry | LogDamage> {
+  for (let step = nextConfirmed(reader, log); step !== "damaged"; step = nextConfirmed(reader, log)) {
     if (step === "end") return;
-    if (step === "entry")
-      yield { offset: reader.entryOffset, payload: reader.bytes.subarray(reader.start, reader.end) };
-    else {
-      const bytes = readPart(file, reader.wantedOffset, reader.wantedLength);
-      reader.feed(bytes, bytes.length < reader.wantedLength);
-    }
+    yield { offset: reader.entryOffset, payload: reader.bytes.subarray(reader.start, reader.end) };
   }
   yield {
     damage: `at offset ${reader.damageOffset}: ${reader.damage}`,
@@ -47,7 +59,7 @@ export function* readLog(file: string, config: ServerConfig, next?: LogFile): Ge
     isContinued: reader.isContinuedBy(next),
   };
   for (let from = reader.damageOffset; ;) {
-    const bytes = readPart(file, from, WINDOW_BYTES);
+    const bytes = log.read(from, WINDOW_BYTES);
     let searched = WINDOW_BYTES / 2;
     for (const { offset, payload } of intactEntries(bytes, from === reader.damageOffset ? valuesEnd(bytes, 0) : 0)) {
       yield { offset: from + offset, payload };
@@ -95,9 +107,13 @@ export function originalName(file: string): string {
 function readPart(file: string, offset: number, length: number): Uint8Array {
   const fd = fs.openSync(file, "r");
   try {
-    const bytes = new Uint8Array(length);
-    return bytes.subarray(0, fs.readSync(fd, bytes, 0, length, offset));
+    return readAt(fd, offset, length);
   } finally {
     fs.closeSync(fd);
   }
+}
+
+function readAt(fd: number, offset: number, length: number): Uint8Array {
+  const bytes = new Uint8Array(length);
+  return bytes.subarray(0, fs.readSync(fd, bytes, 0, length, offset));
 }

@@ -18,6 +18,8 @@ import { drawHashKey } from "../host/hash-key.ts";
 import { BootMarker } from "./power-loss.ts";
 import type { Changes } from "./pretended-files.ts";
 import { noChanges, PretendedFiles } from "./pretended-files.ts";
+import type { ReadableFiles } from "./still-logs.ts";
+import { StillLogs } from "./still-logs.ts";
 import { useNativeChecksums } from "../host/checksums.ts";
 
 type Done = (op: DiskOp, outcome: DiskOutcome) => void;
@@ -56,7 +58,11 @@ export function runReadOnly(
   const { facts = NO_FACTS, changes = noChanges(), halt = () => {}, isFinished } = options;
   const outcomes = new Deque<[DiskOp, DiskOutcome]>();
   const done: Done = (...outcome) => outcomes.push(outcome);
-  const sink = { ...readOnlySink(config, changes, done, halt), ...options.writes?.(done) };
+  const locate = (name: string): string => pathOf(config, name);
+  const files = new PretendedFiles(locate, changes);
+  // A job that really writes may copy a log, and must see all of it.
+  const shown = options.writes === undefined ? new StillLogs(files, locate, config.server) : files;
+  const sink = { ...readOnlySink(files, shown, done, halt), ...options.writes?.(done) };
   drawHashKey();
   useNativeChecksums();
   const cx = new Outbox(facts, () => 0);
@@ -97,8 +103,7 @@ export function outcomeOf(operation: () => DiskOutcome): DiskOutcome {
   }
 }
 
-function readOnlySink(config: DataConfig, changes: Changes, done: Done, halt: EffectSink["halt"]): EffectSink {
-  const files = new PretendedFiles((name) => pathOf(config, name), changes);
+function readOnlySink(files: PretendedFiles, shown: ReadableFiles, done: Done, halt: EffectSink["halt"]): EffectSink {
   const discard = (): void => {};
   return {
     connect: discard,
@@ -126,12 +131,12 @@ function readOnlySink(config: DataConfig, changes: Changes, done: Done, halt: Ef
     list: (op, name) =>
       done(
         op,
-        outcomeOf(() => ({ kind: "listed", files: files.list(name) })),
+        outcomeOf(() => ({ kind: "listed", files: shown.list(name) })),
       ),
     readAt: (op, name, offset, length) =>
       done(
         op,
-        outcomeOf(() => files.read(name, offset, length)),
+        outcomeOf(() => shown.read(name, offset, length)),
       ),
   };
 }

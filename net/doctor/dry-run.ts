@@ -7,9 +7,11 @@ import { NO_FACTS } from "../../core/actor.ts";
 import { cite } from "../../core/base/manual.ts";
 import { PeerActor } from "../../core/server/peer/peer.ts";
 import { StandaloneActor } from "../../core/server/standalone.ts";
+import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { Findings } from "../config/findings.ts";
+import { confirmed } from "../data/live-files.ts";
 import { runReadOnly, startConfig } from "../data/read-only-host.ts";
 import { isLocked } from "../system/directories.ts";
 
@@ -17,29 +19,29 @@ const LEAVE_RUNNING =
   ". But a server is running on this directory, and its memory may have the only copy of the data. Before you stop " +
   `it, run "vivarium status", and read ${cite("removedFiles")}`;
 
-const ATTEMPTS_MAX = 5;
+interface DryRun {
+  readonly tree: DataTree | undefined;
+  readonly findings: Findings;
+}
 
-/**
- * Returns the recovered tree, if there is one.
- *
- * A running server can fill a log's preallocated space between two reads, which looks like a hole before intact
- * entries. Real damage stays at its offset, so a failed recovery is repeated until it fails twice in the same way.
- */
+/** Returns the recovered tree, if there is one. */
 export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTree | undefined {
-  let previousError: string | undefined;
-  for (let attempt = 1; ; attempt++) {
-    const found = new Findings();
-    const tree = recoverOnce(config, found);
-    const [error] = found.messages("error");
-    if (error === undefined || error === previousError || attempt === ATTEMPTS_MAX) {
-      for (const { severity, message } of found.all) findings.add(severity, message);
-      return tree;
-    }
-    previousError = error;
+  try {
+    const run = confirmed(
+      () => recoverOnce(config),
+      (each) => each.findings.messages("error")[0],
+    );
+    for (const { severity, message } of run.findings.all) findings.add(severity, message);
+    return run.tree;
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error;
+    findings.add("error", `${config.where("dataDir")}: ${error.message}`);
+    return undefined;
   }
 }
 
-function recoverOnce(config: ServeConfig, findings: Findings): DataTree | undefined {
+function recoverOnce(config: ServeConfig): DryRun {
+  const findings = new Findings();
   const where = config.where("dataDir");
   let finished = false;
   const fail = (reason: string): void => {
@@ -68,5 +70,5 @@ function recoverOnce(config: ServeConfig, findings: Findings): DataTree | undefi
   const server = startConfig(config);
   const actor = config.ensemble === undefined ? new StandaloneActor(server, 0) : new PeerActor(server, 0);
   runReadOnly(config, actor, { facts, halt: (_code, reason) => fail(reason), isFinished: () => finished });
-  return (actor instanceof PeerActor ? actor.database : actor.state)?.tree;
+  return { tree: (actor instanceof PeerActor ? actor.database : actor.state)?.tree, findings };
 }

@@ -17,6 +17,8 @@ import { firstLogFrom, snapshotAfter } from "../files.ts";
 import type { Spans } from "../lineage.ts";
 import { hasTxnsBetween } from "../lineage.ts";
 import type { HistoryFiles } from "../listing.ts";
+import type { LiveLog } from "../live-log.ts";
+import { nextConfirmed } from "../live-log.ts";
 import { longAt } from "../snapshot-body.ts";
 import type { LoadedSnapshot } from "../snapshot-loading.ts";
 import { SnapshotReader } from "../snapshot-reader.ts";
@@ -28,6 +30,8 @@ export interface PastFiles extends HistoryFiles {
   readonly spans: Spans;
   /** Returns fewer bytes than `length` only at the end of the file. */
   read(file: FileName, offset: number, length: number): Uint8Array;
+  /** As in {@link LiveLog}. Absent for files that no server writes. */
+  awaitWrite?(file: FileName, waits: number): boolean;
   /** May be called several times for the same damage. */
   onDamage(file: FileName, damage: string): void;
 }
@@ -65,8 +69,11 @@ export function* loggedFrom(files: PastFiles, from: number): Generator<Logged> {
   for (let log = files.logs[index]; log !== undefined; log = files.logs[++index]) {
     const reader = new TxnLogReader(log.zxid, juteMaxBuffer + juteMaxBufferExtra);
     let isFirst = true;
-    let rereadAt = -1;
-    for (let step = reader.next(); step !== "end"; step = reader.next()) {
+    const live: LiveLog = {
+      read: (offset, length) => files.read(log.file, offset, length),
+      awaitWrite: (waits) => files.awaitWrite?.(log.file, waits) ?? false,
+    };
+    for (let step = nextConfirmed(reader, live); step !== "end"; step = nextConfirmed(reader, live)) {
       if (step === "entry") {
         const { bytes, start, end } = reader;
         const zxid = zxidIn(bytes, start);
@@ -76,19 +83,9 @@ export function* loggedFrom(files: PastFiles, from: number): Generator<Logged> {
         isFirst = false;
         continue;
       }
-      if (step === "damaged" && reader.damageOffset === rereadAt) {
-        files.onDamage(log.file, `at offset ${reader.damageOffset}: ${reader.damage}`);
-        isFirst = true;
-        if (reader.skipDamage()) continue;
-        break;
-      }
-      // A running server may have been writing there, so only damage that a second read confirms is real.
-      if (step === "damaged") {
-        rereadAt = reader.damageOffset;
-        reader.resume();
-      }
-      const bytes = files.read(log.file, reader.wantedOffset, reader.wantedLength);
-      reader.feed(bytes, bytes.length < reader.wantedLength);
+      files.onDamage(log.file, `at offset ${reader.damageOffset}: ${reader.damage}`);
+      isFirst = true;
+      if (!reader.skipDamage()) break;
     }
   }
 }
