@@ -31,7 +31,7 @@ import { markReached, reachedBy, removeMarks } from "./history-marks.ts";
 import type { Identity } from "./identity.ts";
 import { formatIdentity, parseIdentity } from "./identity.ts";
 import { copyLog, FILES_KEPT, keptName, listKept, renameKept, timeForKept } from "./kept-files.ts";
-import { isInLogs, NEXT_TAIL, prepareTail, readNextTail, reduceToTail } from "./kept-tail.ts";
+import { NEXT_TAIL, prepareTail, readNextTail, reduceToTail, redundantFiles } from "./kept-tail.ts";
 import { Lineage } from "./lineage-file.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory, namesOf } from "./listing.ts";
@@ -174,7 +174,8 @@ function* finishReplacing(
   const temporary = temporaryNameOf(snapshot);
   if (temporariesIn(data).includes(temporary)) {
     const isTaken = snapshotsIn(data).some(({ file }) => file === snapshot);
-    const isRedundant = isTaken && tail !== undefined && isInLogs(tail, yield* listHistory(io));
+    const isRedundant =
+      isTaken && tail !== undefined && redundantFiles(tail, yield* listHistory(io)).includes(snapshot);
     yield* keep(isTaken && !isRedundant ? [snapshot] : []);
     yield* io.must(io.cx.rename(temporary, snapshot));
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));

@@ -21,7 +21,7 @@ import type { Cut } from "./truncation.ts";
 
 export const NEXT_TAIL: FileName = fileIn(SNAPSHOT_DIRECTORY, "nextTail");
 
-const STORED_TAIL = /^(.*)\nbytes (\d+)\n(?:logs (\w+) (\d+)\n(?:copy (\w+) (\d+) (\d+)\n)?)?$/;
+const STORED_TAIL = /^(.*)\nbytes (\d+)\nlogs (\w+) (\d+)\n(?:snapshots ([0-9a-f]+)\n)?(?:copy (\w+) (\d+) (\d+)\n)?$/;
 
 /** Call it before `note` is written. The history stays the same. */
 export function* prepareTail(io: DiskIo, note: string, { tail, padded }: TailPlan): DiskJob {
@@ -29,11 +29,10 @@ export function* prepareTail(io: DiskIo, note: string, { tail, padded }: TailPla
   yield* writeSmallFile(io, NEXT_TAIL, [note, ...linesOf(tail), ""].join("\n"));
 }
 
-function* linesOf(tail: Tail): Generator<string> {
-  yield `bytes ${tail.bytes}`;
-  if (tail.keeps === "all files") return;
-  const { from, count, copied } = tail;
+function* linesOf({ bytes, from, count, snapshotsFrom, copied }: Tail): Generator<string> {
+  yield `bytes ${bytes}`;
   yield `logs ${zxidHex(from)} ${count}`;
+  if (snapshotsFrom !== Infinity) yield `snapshots ${snapshotsFrom.toString(16)}`;
   if (copied !== undefined) yield `copy ${zxidHex(copied.first)} ${copied.length} ${copied.end}`;
 }
 
@@ -41,14 +40,15 @@ function* linesOf(tail: Tail): Generator<string> {
 export function* readNextTail(io: DiskIo, note: string): DiskJob<Tail | undefined> {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, NEXT_TAIL)));
   if (typeof text !== "string") return undefined;
-  const [, storedNote, bytes, fromHex = "", count, firstHex = "", length, end] = STORED_TAIL.exec(text) ?? [];
-  if (storedNote !== note) return undefined;
+  const [, storedNote, bytes, fromHex = "", count, snapshotsHex, firstHex = "", length, end] =
+    STORED_TAIL.exec(text) ?? [];
   const from = parseZxidHex(fromHex);
-  if (from === undefined) return { keeps: "all files", bytes: Number(bytes) };
+  if (storedNote !== note || from === undefined) return undefined;
+  const snapshotsFrom = snapshotsHex === undefined ? Infinity : Number.parseInt(snapshotsHex, 16);
   const first = parseZxidHex(firstHex);
   const copied =
     first === undefined ? undefined : { file: logFileName(from), first, length: Number(length), end: Number(end) };
-  return { keeps: "logs", bytes: Number(bytes), from, count: Number(count), copied };
+  return { bytes: Number(bytes), from, count: Number(count), snapshotsFrom, copied };
 }
 
 /** A log that cannot be cut is kept with its padding. */
@@ -63,30 +63,38 @@ function* cutPadding(io: DiskIo, logs: readonly LogEnd[]): DiskJob {
  * Whether the logs of the plan are all there, so that the other files are redundant. If not, an earlier run has removed
  * those already, or a purge of another process has left some txns only in the snapshots.
  */
-export function isInLogs(tail: Tail, { logs }: HistoryFiles): boolean {
-  if (tail.keeps !== "logs") return false;
+function hasAllLogs(tail: Tail, { logs }: HistoryFiles): boolean {
   const planned = logs.filter(({ zxid }) => zxid >= tail.from);
   return planned.length === tail.count && planned[0]?.zxid === tail.from;
 }
 
+/** The `old` files that `tail` does not need. */
+export function redundantFiles(tail: Tail, old: HistoryFiles): FileName[] {
+  if (!hasAllLogs(tail, old)) return [];
+  return namesOf({
+    snapshots: old.snapshots.filter(({ zxid }) => zxid < tail.snapshotsFrom),
+    logs: old.logs.filter(({ zxid }) => zxid < tail.from),
+  });
+}
+
 /** Removes the `old` files that `tail` does not need, and returns those to rename. It can be repeated after a crash. */
 export function* reduceToTail(io: DiskIo, old: HistoryFiles, tail: Tail, time: Millis): DiskJob<FileName[]> {
-  if (tail.keeps === "all files") yield* recordTailSize(io, tail, time);
-  if (tail.keeps === "all files" || !isInLogs(tail, old)) return namesOf(old);
+  if (!hasAllLogs(tail, old)) return namesOf(old);
 
   // These go first, since the copy may need their space.
-  yield* io.remove(namesOf({ snapshots: old.snapshots, logs: old.logs.filter(({ zxid }) => zxid < tail.from) }));
+  yield* io.remove(redundantFiles(tail, old));
   yield* io.all([io.cx.syncDirectory(SNAPSHOT_DIRECTORY), io.cx.syncDirectory(LOG_DIRECTORY)]);
 
   const copied = tail.copied !== undefined && (yield* copyEnd(io, tail.copied, time)) ? tail.copied : undefined;
-  const renamed = old.logs.filter(({ file, zxid }) => zxid >= tail.from && file !== copied?.file);
+  const logs = old.logs.filter(({ file, zxid }) => zxid >= tail.from && file !== copied?.file);
   const copyBytes = copied === undefined ? 0 : FILE_HEADER_BYTES + copied.end - copied.length;
-  if (renamed.reduce((sum, { size }) => sum + size, copyBytes) > tail.bytes) yield* recordTailSize(io, tail, time);
+  const hasLongerLogs = logs.reduce((sum, { size }) => sum + size, copyBytes) > tail.bytes;
+  if (hasLongerLogs || tail.snapshotsFrom !== Infinity) yield* recordTailSize(io, tail, time);
   if (copied !== undefined) {
     yield* io.remove([copied.file]);
     yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
   }
-  return renamed.map(({ file }) => file);
+  return namesOf({ snapshots: old.snapshots.filter(({ zxid }) => zxid >= tail.snapshotsFrom), logs });
 }
 
 /** False if the copy cannot be written. The whole log is then renamed, which needs no space. */

@@ -39,18 +39,18 @@ export interface CommonTxn {
   readonly time?: Millis;
 }
 
-/** `bytes` is the size of the tail as logs of its own, as far as it was read. */
-export type Tail =
-  | { readonly keeps: "all files"; readonly bytes: number }
-  | {
-      readonly keeps: "logs";
-      readonly bytes: number;
-      /** The zxid in the name of the first log to keep, and the number of logs from there on. */
-      readonly from: Zxid;
-      readonly count: number;
-      /** Of the first log, only this end is kept. */
-      readonly copied: Cut | undefined;
-    };
+/** The files that hold a tail. */
+export interface Tail {
+  /** The size of the tail as logs of its own, as far as it was read. */
+  readonly bytes: number;
+  /** The zxid in the name of the first log, and the number of logs from there on. */
+  readonly from: Zxid;
+  readonly count: number;
+  /** The snapshots from this zxid on may have txns that the logs lack. Infinity if there is none. */
+  readonly snapshotsFrom: number;
+  /** Of the first log, only this end is kept. */
+  readonly copied: Cut | undefined;
+}
 
 /** A log, and the offset at which its last entry ends. */
 export interface LogEnd {
@@ -75,7 +75,7 @@ export function* planTail(
   const logs = logsFrom(files.logs, common.zxid);
   for (const [index, log] of logs.entries()) {
     const result = yield* attempt(search.read(io, log, logs[index + 1]));
-    if (result === "too long") return search.withAllFiles();
+    if (result === "too long") return search.planUnread(log);
     if (result !== "read") return "unproven";
   }
   return search.plan();
@@ -92,8 +92,8 @@ class TailSearch {
   #isProven: boolean;
   /** The oldest snapshot after `common` whose txn the logs have not reached. */
   #dueSnapshot: number;
-  /** A log continues a snapshot whose txn no log has, as after a SNAP of Apache's server. */
-  #hasGap = false;
+  /** The oldest snapshot that a log continues although no log has its txn, as after a SNAP of Apache's server. */
+  #gapSnapshot = Infinity;
   #start: { readonly log: LogFile; readonly cut: Cut } | undefined;
   #bytes = 0;
   #chunksRead = 0;
@@ -111,7 +111,7 @@ class TailSearch {
   }
 
   *read(io: DiskIo, log: LogFile, next: LogFile | undefined): DiskJob<"read" | "too long" | "unproven"> {
-    if (this.#passSnapshot(log.zxid - 1)) this.#hasGap = true;
+    if (this.#passSnapshot(log.zxid - 1)) this.#gapSnapshot = Math.min(this.#gapSnapshot, log.zxid - 1);
     const reader = new TxnLogReader(log.zxid, this.#lengthMax);
     reader.wantedLength = FIRST_READ_BYTES;
     let start: Pick<Cut, "first" | "length"> | undefined;
@@ -145,28 +145,34 @@ class TailSearch {
   /** After the last log is read. */
   plan(): TailPlan | "empty" | "unproven" {
     if (!this.#isProven || this.#dueSnapshot !== Infinity) return "unproven";
-    if (this.#start === undefined) return this.#hasGap ? "unproven" : "empty";
-    if (this.#hasGap && !this.#fitsOnlyAlone) return this.withAllFiles();
+    if (this.#start === undefined) return this.#gapSnapshot === Infinity ? "empty" : "unproven";
     const { log, cut } = this.#start;
-    const count = this.#files.logs.filter(({ zxid }) => zxid >= log.zxid).length;
     const copied = this.#isCopied(log, cut) ? cut : undefined;
     return {
-      tail: { keeps: "logs", bytes: this.#bytes, from: log.zxid, count, copied },
+      tail: this.#tailFrom(log, this.#fitsOnlyWithoutSnapshots ? Infinity : this.#gapSnapshot, copied),
       padded: this.#padded.filter(({ file, zxid }) => zxid >= log.zxid && file !== copied?.file),
     };
   }
 
-  withAllFiles(): TailPlan {
-    return { tail: { keeps: "all files", bytes: this.#bytes }, padded: [] };
+  /** If the reading has stopped in `current`. Every later file is kept as it is. */
+  planUnread(current: LogFile): TailPlan {
+    const snapshotsFrom = Math.min(this.#gapSnapshot, this.#dueSnapshot);
+    return { tail: this.#tailFrom(this.#start?.log ?? current, snapshotsFrom, undefined), padded: [] };
+  }
+
+  #tailFrom({ zxid: from }: LogFile, snapshotsFrom: number, copied: Cut | undefined): Tail {
+    const count = this.#files.logs.filter(({ zxid }) => zxid >= from).length;
+    return { bytes: this.#bytes, from, count, snapshotsFrom, copied };
   }
 
   get #fitsLimit(): boolean {
     return this.#bytes <= this.#limit;
   }
 
-  get #fitsOnlyAlone(): boolean {
-    const { snapshots, logs } = this.#files;
-    return this.#fitsLimit && [...snapshots, ...logs].reduce((sum, { size }) => sum + size, 0) > this.#limit;
+  /** A purge would then remove the logs together with the snapshots. */
+  get #fitsOnlyWithoutSnapshots(): boolean {
+    const snapshots = this.#files.snapshots.filter(({ zxid }) => zxid >= this.#gapSnapshot);
+    return this.#fitsLimit && snapshots.reduce((sum, { size }) => sum + size, this.#bytes) > this.#limit;
   }
 
   #proves(reader: TxnLogReader): boolean {

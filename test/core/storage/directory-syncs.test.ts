@@ -133,7 +133,9 @@ const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   ],
   "SNAP that keeps a long tail": [
     plus(`${SNAPSHOT}.tmp`),
-    job((io) => replaceKeepingTail(io, config, SNAPSHOT, { tail: { keeps: "all files", bytes: 9 }, padded: [] })),
+    job((io) =>
+      replaceKeepingTail(io, config, SNAPSHOT, { tail: { bytes: 9, from: 1, count: 1, snapshotsFrom: 2 }, padded: [] }),
+    ),
   ],
   "interrupted restore": [plus(REWRITE_NOTE, "restore snapshot.2"), finish],
   "restore of an earlier release": [plus("data/restore.100000001"), job((io) => resolveLeftoverRestore(io, config))],

@@ -88,7 +88,7 @@ test("a SNAP keeps every txn of the tail, and a purge leaves them wherever it wo
     const keptSizeLimit = hasLimit ? tail.bytes : -1;
     const disk = received(files);
     expect(snap(disk, common, { config: { ...LOW, keptSizeLimit } })).toBe(true);
-    if (keptOn(disk).some(([name]) => name.includes("snapshot"))) seen.add("all files");
+    if (keptOn(disk).some(([name]) => name.includes("snapshot"))) seen.add("snapshots too");
     else seen.add(keptBytes(disk) === tail.bytes ? "the tail" : "whole logs");
 
     // The set is no longer the newest, and there is just room for its tail.
@@ -98,7 +98,7 @@ test("a SNAP keeps every txn of the tail, and a purge leaves them wherever it wo
     expect(keptTxns(purged.files()).filter((zxid) => zxid > common)).toEqual(tail.zxids);
   });
   fc.assert(property, { numRuns: 150, seed: 1 });
-  expect(seen).toEqual(new Set(["all files", "whole logs", "the tail"]));
+  expect(seen).toEqual(new Set(["snapshots too", "whole logs", "the tail"]));
 });
 
 test("a configured limit counts all files of a set that has more than its tail", () => {
@@ -122,7 +122,7 @@ test.each([
     expect(keptTxns(disk.files())).toEqual(tailOf(files, 0).zxids);
     return { reads: requested(disk, "readAt").length, written: written(disk) };
   });
-  expect(large).toEqual(small);
+  expect(large.reads).toBe(small.reads);
   expect(large.written).toBeLessThan(200);
 });
 
@@ -137,7 +137,7 @@ test("a SNAP does not read the padding of a log that the next one continues", ()
 test.each([
   ["the tail alone", { logs: 3 }, {}],
   ["whole logs", { logs: 2, txnsPerLog: 9 }, LOW],
-  ["all files", { logs: 3, preAllocBytes: 9000 }, LOW],
+  ["snapshots too", { logs: 3, preAllocBytes: 9000 }, LOW],
 ])("a SNAP that keeps %s leaves the same files after two crashes at any step", (_, age, config) => {
   const { files, first, last } = oldData(age);
   // The old history has a snapshot of that name too.
