@@ -9,6 +9,8 @@ import { COMMAND } from "../support/project.ts";
 import { addAdminServers } from "./support/admin.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
+import { leaveBehind } from "./support/old-members.ts";
+import { Process } from "./support/processes.ts";
 import { buildRelease } from "./support/release.ts";
 import { expectSyncsAndRefusals } from "./support/syncs.ts";
 import { fullTest, sample } from "../support/size.ts";
@@ -103,4 +105,28 @@ fullTest("a restore is refused until the last voter is upgraded, and earlier rel
   await restartAll(() => built.get("0.1.0-2026-12-26")!);
   await restartAll(() => old);
   expect(ensemble.members.map((member) => member.log()).join()).not.toContain("damaged");
+});
+
+test("0.9.0 finishes a SNAP that was killed while it renamed a long tail, and keeps every log", async () => {
+  const ensemble = await Ensemble.prepare({ kinds: ["vivarium", "vivarium", "vivarium"], config: QUICK });
+  onTestFinished(() => ensemble.close());
+  const { member } = await leaveBehind(ensemble, { logs: 300 });
+  const count = (pattern: RegExp) =>
+    fs.readdirSync(path.join(member.dataDir, "version-2")).filter((name) => pattern.test(name)).length;
+  const kill = path.join(member.directory, "kill.cjs");
+  fs.writeFileSync(
+    kill,
+    `const fs = require("fs"), { rename } = fs;
+    let kept = 0;
+    fs.rename = (from, to, done) => to.includes("truncated-") && ++kept === 150 ? process.kill(process.pid, "SIGKILL") : rename(from, to, done);`,
+  );
+  await new Process(process.execPath, ["--require", kill, COMMAND, "serve", member.configFile]).ended;
+  expect(count(/^(rewriting|nextTail)$/)).toBe(2);
+  expect(count(/^log/)).toBeGreaterThan(0);
+
+  member.launch("vivarium", buildRelease(COMMITS["0.9.0"]));
+  await ensemble.awaitServing(60_000);
+  expect([count(/^truncated-\d+-log/), count(/^rewriting$/)]).toEqual([300, 0]);
+  await ensemble.restart(member);
+  expect([count(/^truncated-\d+-log/), count(/^nextTail$/)]).toEqual([300, 0]);
 });
