@@ -24,6 +24,7 @@ import { MemoryDisk } from "./memory-disk.ts";
 import { configWith, newTree, SESSION } from "./storage-history.ts";
 
 const INT_MAX = 2 ** 31 - 1;
+const END_BYTE = Uint8Array.of(ENTRY_END);
 const NODES_PER_PARENT = 1000;
 
 /** The time of every txn. */
@@ -135,18 +136,20 @@ class OldHistory {
   nextLog(txns: number, valueBytes: number) {
     const log = new Writer();
     log.raw(logHeader());
+    const entry = new Writer();
+    const data = new Uint8Array(valueBytes);
     for (let i = 0; i < txns; i++) {
       const version = this.#logged++;
-      const data = new Uint8Array(valueBytes).fill(1 + (version % 255));
+      data.fill(1 + (version % 255));
       const applied =
         version === 0 ? this.#create(BUSY_NODE) : this.#apply({ type: OpCode.setData, path: BUSY_NODE, data, version });
       const { high, low } = this.#tree.treeDigest;
-      const entry = new Writer();
+      entry.clear();
       writeTxnEntry(entry, { ...applied, digest: { version: 2, high, low } });
       log.long(adler32(entry.bytes, 0, entry.length));
       log.int(entry.length);
-      log.raw(entry.take());
-      log.raw(Uint8Array.of(ENTRY_END));
+      log.raw(entry.bytes.subarray(0, entry.length));
+      log.raw(END_BYTE);
     }
     return log.take();
   }

@@ -3,15 +3,15 @@
  * sent a snapshot. For comparison, a second ensemble on the same files goes through the same steps and stays on Apache.
  */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { whole } from "../../../cli/options/integer.ts";
 import type { Member } from "../../interop/support/ensemble.ts";
 import { Ensemble } from "../../interop/support/ensemble.ts";
 import { metric, overwriteBusyNode } from "../../interop/support/old-members.ts";
-import { removeDirectory, run } from "../../interop/support/processes.ts";
+import { removeDirectory, run, temporaryDirectory } from "../../interop/support/processes.ts";
 import type { ServerKind } from "../../interop/support/servers.ts";
-import type { Age } from "../../support/old-data.ts";
 import { writeOldData } from "../../support/old-data.ts";
 import { COMMAND } from "../../support/project.ts";
 import { Load } from "../chaos/load.ts";
@@ -106,7 +106,7 @@ async function verify(ensemble: Ensemble, load: Load, nodes: number) {
   assert.deepEqual(ensemble.alarms(), []);
 }
 
-async function migrate(kind: ServerKind, age: Age & { nodes: number }) {
+async function migrate(kind: ServerKind, source: string, nodes: number) {
   const ensemble = await Ensemble.prepare({
     kinds: ["apache", "apache", "apache"],
     proxied: false,
@@ -115,14 +115,14 @@ async function migrate(kind: ServerKind, age: Age & { nodes: number }) {
   });
   let load: Load | undefined;
   try {
-    for (const member of ensemble.members) writeOldData(member.dataDir, age);
+    for (const member of ensemble.members) execFileSync("cp", ["-R", `${source}/.`, member.dataDir]);
     // Otherwise a server's first fsync would wait for gigabytes.
-    await run("sync", ["--file-system", ensemble.directory], { timeout: TIMEOUT });
+    execFileSync("sync", ["--file-system", ensemble.directory]);
     for (const member of ensemble.members) member.launch();
     await ensemble.awaitServing(TIMEOUT);
     load = await Load.start(ensemble, { seed: 1, window: 1, pace: 50 });
     const joins = await replaceAll(ensemble, load, kind);
-    if (kind === "vivarium") await verify(ensemble, load, age.nodes);
+    if (kind === "vivarium") await verify(ensemble, load, nodes);
     return joins;
   } finally {
     load?.abort();
@@ -138,7 +138,8 @@ export const campaign: Campaign<{ nodes: number; logs: number }> = {
       .option("--nodes <n>", "the nodes of the tree", whole(1), 1_000_000)
       .option("--logs <n>", "the logs of each member, with 1.03 MiB of txns each", whole(1), 2000),
   async run({ nodes, logs }, runner) {
-    const age = {
+    const source = temporaryDirectory("old-data");
+    writeOldData(source, {
       nodes,
       logs,
       txnsPerLog: 1000,
@@ -146,9 +147,9 @@ export const campaign: Campaign<{ nodes: number; logs: number }> = {
       preAllocBytes: PRE_ALLOC_BYTES,
       logsPerSnapshot: Math.ceil(logs / 4),
       logsPerEpoch: 20,
-    };
-    const ours = await migrate("vivarium", age);
-    const apache = await migrate("apache", age);
+    });
+    const ours = await migrate("vivarium", source, nodes);
+    const apache = await migrate("apache", source, nodes);
     console.table([...ours, ...apache]);
     for (const [step, { attempts, peakGrowthMiB, snapshotMiB }] of ours.entries()) {
       if (attempts !== 1) runner.fail(`join ${step + 1} took ${attempts} attempts`);
