@@ -74,9 +74,10 @@ Exit code 1: the files do not prove that state, or the path did not exist.`;
 
 const KEPT_HELP = `
 A purge keeps the following sets up to autopurge.keptSizeLimitInKb in all. By default that
-is the size of the snapshots, the logs and the newest set.
+is the size of the snapshots, the logs and the newest set, and a set with a file named
+tailBytes.N counts as only N bytes.
   damaged    the files before a repair, or the end of a log after a power loss
-  truncated  the end of a log that the leader lacked
+  truncated  transactions that the leader may lack
   replaced   the files before the leader's snapshot replaced them; only 0.3.0 left these
 
 The sets set-aside, before-restore and abandoned-restore hold another history, or what an

@@ -67,7 +67,7 @@ export class Leader implements Role, LearnerEvents {
 
   /** The snapshot being written: of a restored backup, or of the tree of a former observer that kept no log. */
   protected install: Install | undefined;
-  /** How many bytes of that snapshot were written at the last ping. */
+  /** The progress of that install at the last ping. */
   #installProgress = 0;
   /** Adds this epoch and a random id to the `lineage` file, by which learners detect a diverged history. */
   #recording: RunningJob | undefined;
