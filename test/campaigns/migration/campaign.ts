@@ -12,10 +12,10 @@ import { Ensemble } from "../../interop/support/ensemble.ts";
 import { metric, overwriteBusyNode } from "../../interop/support/old-members.ts";
 import { removeDirectory, run, temporaryDirectory } from "../../interop/support/processes.ts";
 import type { ServerKind } from "../../interop/support/servers.ts";
-import { writeOldData } from "../../support/old-data.ts";
+import { COUNTERS, writeOldData } from "../../support/old-data.ts";
 import { COMMAND } from "../../support/project.ts";
-import { Load } from "../chaos/load.ts";
 import type { Campaign } from "../runner.ts";
+import { startWriter } from "./writers.ts";
 
 const MIB = 2 ** 20;
 const TIMEOUT = 180_000;
@@ -72,11 +72,12 @@ async function replace(ensemble: Ensemble, member: Member, kind: ServerKind) {
     seconds: Number(seconds.toFixed(1)),
     snapshotMiB: Math.round(snapshotBytes / MIB),
     peakGrowthMiB: Math.round((Math.max(peak, used) - before.used) / MIB),
+    keptLogs: statsIn(member).filter(({ name }) => /^truncated-\d+-log/.test(name)).length,
     growthMiB: Math.round((used - before.used) / MIB),
   };
 }
 
-async function replaceAll(ensemble: Ensemble, load: Load, kind: ServerKind) {
+async function replaceAll(ensemble: Ensemble, verifyWrites: () => Promise<unknown>, kind: ServerKind) {
   const { members } = ensemble;
   if (kind === "vivarium") for (const member of members) await vivarium("doctor", member.configFile);
   const leader = await ensemble.awaitLeader(TIMEOUT);
@@ -84,25 +85,21 @@ async function replaceAll(ensemble: Ensemble, load: Load, kind: ServerKind) {
   for (const member of [...members.filter((other) => other !== leader), leader]) {
     joins.push(await replace(ensemble, member, kind));
     console.error(`member ${member.id}: ${JSON.stringify(joins.at(-1))}`);
-    await load.awaitProgress(TIMEOUT);
-    await load.verify(members);
+    await verifyWrites();
   }
   return joins;
 }
 
 /** After a restart, each member has every acknowledged write and the old nodes, and no digest has differed from Apache's. */
-async function verify(ensemble: Ensemble, load: Load, nodes: number) {
+async function verify(ensemble: Ensemble, verifyWrites: () => Promise<unknown>, nodes: number) {
   for (const member of ensemble.members) {
     assert.equal(await metric(member, "digest_mismatches_count"), 0);
     assert.equal(await metric(member, "histories_set_aside"), 0);
     await ensemble.restart(member, "vivarium", TIMEOUT);
     await ensemble.awaitServing(TIMEOUT);
-    await load.awaitProgress(TIMEOUT);
-    await load.verify([member]);
+    await verifyWrites();
     assert.ok((await metric(member, "znode_count")) > nodes);
   }
-  // Fails if a session has ended.
-  await load.stop();
   assert.deepEqual(ensemble.alarms(), []);
 }
 
@@ -113,19 +110,21 @@ async function migrate(kind: ServerKind, source: string, nodes: number) {
     javaFlags: ["-Xmx3g"],
     config: { preAllocSize: PRE_ALLOC_BYTES / 1024 },
   });
-  let load: Load | undefined;
+  const writers = [];
   try {
     for (const member of ensemble.members) execFileSync("cp", ["-R", `${source}/.`, member.dataDir]);
     // Otherwise a server's first fsync would wait for gigabytes.
     execFileSync("sync", ["--file-system", ensemble.directory]);
     for (const member of ensemble.members) member.launch();
     await ensemble.awaitServing(TIMEOUT);
-    load = await Load.start(ensemble, { seed: 1, window: 1, pace: 50 });
-    const joins = await replaceAll(ensemble, load, kind);
-    if (kind === "vivarium") await verify(ensemble, load, nodes);
+    for (const node of Object.keys(COUNTERS)) writers.push(await startWriter(ensemble.connectString, node));
+    const verifyWrites = () => Promise.all(writers.map((writer) => writer.verify(ensemble.members)));
+    const joins = await replaceAll(ensemble, verifyWrites, kind);
+    if (kind === "vivarium") await verify(ensemble, verifyWrites, nodes);
+    console.log(`${kind}: the sessions have made ${(await verifyWrites()).join(", ")} writes, and none is lost`);
     return joins;
   } finally {
-    load?.abort();
+    await Promise.allSettled(writers.map((writer) => writer.stop()));
     await ensemble.close();
     removeDirectory(ensemble.directory);
   }
@@ -151,8 +150,9 @@ export const campaign: Campaign<{ nodes: number; logs: number }> = {
     const ours = await migrate("vivarium", source, nodes);
     const apache = await migrate("apache", source, nodes);
     console.table([...ours, ...apache]);
-    for (const [step, { attempts, peakGrowthMiB, snapshotMiB }] of ours.entries()) {
+    for (const [step, { attempts, keptLogs, peakGrowthMiB, snapshotMiB }] of ours.entries()) {
       if (attempts !== 1) runner.fail(`join ${step + 1} took ${attempts} attempts`);
+      if (keptLogs < logs) runner.fail(`join ${step + 1} kept only ${keptLogs} logs`);
       if (peakGrowthMiB - apache[step].peakGrowthMiB > Math.max(1, snapshotMiB))
         runner.fail(`join ${step + 1} took over a snapshot more disk space than Apache's`);
     }
