@@ -1,5 +1,7 @@
 /** `vivarium backup seed`: gives a stopped server the data of a backup, and sets its own files aside. */
 import { cite } from "../../core/base/manual.ts";
+import { EPOCH_MAX, epochOf } from "../../core/base/zxid.ts";
+import { BACKUP_EPOCH_MAX } from "../../core/storage/epochs.ts";
 import type { Backup } from "../../net/backup/file.ts";
 import { filesIn, readBackupDirectory } from "../../net/backup/file.ts";
 import { occupiedDirectories, seed, volumesOf } from "../../net/backup/seed.ts";
@@ -39,6 +41,12 @@ export async function seedServer(file: string, source: string, options: SeedOpti
     }
     for (const volume of volumesOf(config)) locks.push(claimDirectory(volume, "the server must be stopped"));
     await describe(`${source} has`, backup);
+    const epoch = epochOf(backup.zxid);
+    // Unlike an online restore, this may be the only way back to the data.
+    if (epoch > BACKUP_EPOCH_MAX)
+      await say(
+        `Warning: the backup leaves ${EPOCH_MAX - epoch} of ${EPOCH_MAX} epochs, and each election takes one. See ${cite("epochs")}.`,
+      );
     const occupied = occupiedDirectories(config);
     if (occupied.length > 0) {
       await say(`This server has files in ${occupied.join(" and ")}. They would move to old.TIME, beside version-2.`);

@@ -10,6 +10,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../../real/servers/free-port.ts";
 import { ADMIN, certificate, leaderFirst, Site, threeSites } from "../../net/site.ts";
 import { has } from "../../support/features.ts";
+import { writeOldData } from "../../support/old-data.ts";
 import { COMMAND } from "../../support/project.ts";
 import { expectLastingAtSites } from "../../support/restarts.ts";
 import { fullTest } from "../../support/size.ts";
@@ -173,6 +174,12 @@ test("backup seed: a download under any name starts an ensemble, and verify refu
   await leaderFirst(sites.slice(0, 2));
   expect(await (await sites[1]!.connect()).exists("/saved")).toBeTruthy();
   await expectLastingAtSites(sites.slice(0, 2));
+});
+
+test("backup seed: it warns of a backup that leaves few epochs", async () => {
+  const site = new Site();
+  writeOldData(site.path("old"), { logs: 1, epoch: 2 ** 21 - 3 });
+  expect(await backup(site, "seed", "zoo.cfg", "old", "--yes")).toEqual(result(0, "leaves 2 of 2097151 epochs"));
 });
 
 fullTest("backup seed: a running server, a bad backup or a missing confirmation changes nothing", async () => {
