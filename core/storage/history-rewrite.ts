@@ -31,10 +31,11 @@ import { markReached, reachedBy, removeMarks } from "./history-marks.ts";
 import type { Identity } from "./identity.ts";
 import { formatIdentity, parseIdentity } from "./identity.ts";
 import { copyLog, FILES_KEPT, keptName, listKept, renameKept, timeForKept } from "./kept-files.ts";
-import { NEXT_TAIL, prepareTail, readNextTail, reduceToTail, redundantFiles } from "./kept-tail.ts";
+import { keepTail, needsSnapshot, NEXT_TAIL, prepareTail, readNextTail } from "./kept-tail.ts";
 import { Lineage } from "./lineage-file.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory, namesOf } from "./listing.ts";
+import { checkNoteIsCurrent, recordNewestReplaced } from "./outdated-note.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
@@ -109,6 +110,7 @@ function* copyTails(io: DiskIo, cuts: readonly Cut[]): DiskJob<Millis> {
  */
 export function* resetHistory(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
   const plan = yield* planReset(io, config, snapshot);
+  yield* recordNewestReplaced(io, snapshot, plan);
   yield* writeNote(io, `keep ${baseNameOf(snapshot)}`);
   yield* carryOut(io, plan, undefined);
 }
@@ -135,6 +137,7 @@ export function* replaceKeeping(
   const time = yield* how === "aside" ? timeForAside(io) : timeForKept(io);
   if (how === "aside" && identity !== undefined)
     yield* writeSmallFile(io, NEXT_IDENTITY, `${time}\n${formatIdentity(identity)}`);
+  if (how === "replaced" && !isRepair) yield* recordNewestReplaced(io, snapshot, yield* listHistory(io));
   // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`);
@@ -145,6 +148,7 @@ export function* replaceKeeping(
 export function* replaceKeepingTail(io: DiskIo, config: ServerConfig, snapshot: FileName, plan: TailPlan): DiskJob {
   const time = yield* timeForKept(io);
   const note = `replaced ${baseNameOf(snapshot)} ${time}`;
+  yield* recordNewestReplaced(io, snapshot, plan.files);
   // This also makes the name of the temporary snapshot durable.
   yield* prepareTail(io, note, plan);
   yield* writeNote(io, note);
@@ -173,18 +177,15 @@ function* finishReplacing(
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
   const temporary = temporaryNameOf(snapshot);
   if (temporariesIn(data).includes(temporary)) {
-    const isTaken = snapshotsIn(data).some(({ file }) => file === snapshot);
-    const isRedundant =
-      isTaken && tail !== undefined && redundantFiles(tail, yield* listHistory(io)).includes(snapshot);
-    yield* keep(isTaken && !isRedundant ? [snapshot] : []);
+    const namesake = snapshotsIn(data).find(({ file }) => file === snapshot);
+    yield* keep(namesake !== undefined && (tail === undefined || needsSnapshot(tail, namesake)) ? [snapshot] : []);
     yield* io.must(io.cx.rename(temporary, snapshot));
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   }
   yield* removeMarks(io);
   const old = yield* allBut(io, snapshot);
-  const others = tail === undefined ? namesOf(old) : yield* reduceToTail(io, old, tail, time);
   if (how === "aside") yield* Lineage.replace(io, identity);
-  yield* keep(others);
+  yield* tail === undefined ? keep(namesOf(old)) : keepTail(io, old, tail, time);
   yield* markReached(io, [], reachedBy(config, snapshot));
   if (how === "aside") yield* logSetAside(io, config.description, time);
   else io.cx.facts.log("warn", FILES_KEPT, { names: `${kind}-${time}-*` });
@@ -241,6 +242,7 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
   if (kind === "restore") return yield* keepRestored(io, config, snapshot);
   if (keeps) {
+    if (kind === "replaced" && repair === undefined) yield* checkNoteIsCurrent(io, snapshot, yield* listHistory(io));
     const identity = kind === "aside" ? yield* readNextIdentity(io, Number(when)) : undefined;
     const tail = kind === "replaced" ? yield* readNextTail(io, text ?? "") : undefined;
     const replacement = { how: kind, time: Number(when), isRepair: Boolean(repair), identity, tail } as const;
@@ -248,7 +250,11 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   }
   // After a kill, the note may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  if (zxid === undefined) return yield* carryOut(io, yield* planReset(io, config, snapshot), undefined);
+  if (zxid === undefined) {
+    const reset = yield* planReset(io, config, snapshot);
+    yield* checkNoteIsCurrent(io, snapshot, reset);
+    return yield* carryOut(io, reset, undefined);
+  }
   const plan = yield* planTruncation(io, config, zxid, NO_BUGS);
   // A killed process may have cut a log without syncing it. The plan no longer shows that cut.
   const cut = (yield* listHistory(io)).logs.findLast((log) => log.zxid <= zxid);

@@ -3,7 +3,7 @@
  * `KIND-TIME-NAME`, where recovery and Apache's server ignore them. The files with one kind and time are a set. A purge
  * bounds their size. Another ensemble's history is not among them: see set-aside.ts.
  */
-import type { DirectoryName, FileEntry, FileName, Millis } from "../actor.ts";
+import type { DirectoryName, DiskError, FileEntry, FileName, Millis } from "../actor.ts";
 import { LOG_CHUNK_BYTES } from "../limits.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { anyError, batchesOf, throwIf } from "./disk-runner.ts";
@@ -26,6 +26,7 @@ export interface KeptSet {
   readonly time: Millis;
   readonly files: FileName[];
   bytes: number;
+  snapshotBytes: number;
   /** Set if a SNAP has kept more than the txns that the leader may lack: the size of those. See tail-plan.ts. */
   tailBytes?: number;
 }
@@ -39,10 +40,16 @@ export function tailSizeName(time: Millis, bytes: number): FileName {
   return keptName("truncated", time, fileIn(LOG_DIRECTORY, `tailBytes.${bytes}`));
 }
 
-export function* renameKept(io: DiskIo, files: readonly FileName[], kind: KeptKind, time: Millis): DiskJob {
+export function* renameKept(
+  io: DiskIo,
+  files: readonly FileName[],
+  kind: KeptKind,
+  time: Millis,
+  isFatal: (error: DiskError) => boolean = anyError,
+): DiskJob {
   for (const batch of batchesOf(files)) {
     const renames = batch.map((file) => io.cx.rename(file, keptName(kind, time, file)));
-    for (const outcome of yield* io.outcomes(renames)) throwIf(outcome, anyError);
+    for (const outcome of yield* io.outcomes(renames)) throwIf(outcome, isFatal);
   }
   yield* io.all([SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.syncDirectory(directory)));
 }
@@ -59,16 +66,27 @@ export function keptSets(data: readonly FileEntry[], log: readonly FileEntry[]):
   for (const { name, size } of [...data, ...log.filter((entry) => !inData.has(entry.name))]) {
     const [prefix, kind, time] = KEPT_PREFIX.exec(name) ?? [];
     if (prefix === undefined) continue;
-    const set = sets.get(prefix) ?? { kind: kind as KeptKind, time: Number(time), files: [], bytes: 0 };
+    const set = sets.get(prefix) ?? {
+      kind: kind as KeptKind,
+      time: Number(time),
+      files: [],
+      bytes: 0,
+      snapshotBytes: 0,
+    };
     sets.set(prefix, set);
     // A log is removed under the name by which the host may still have it open.
     const isLog = inLog.has(name) && (!inData.has(name) || name.includes("-log."));
     set.files.push(fileIn(isLog ? LOG_DIRECTORY : SNAPSHOT_DIRECTORY, name));
     set.bytes += size;
+    if (isKeptSnapshot(name)) set.snapshotBytes += size;
     const [, tailBytes] = TAIL_SIZE.exec(name) ?? [];
     if (tailBytes !== undefined) set.tailBytes = Number(tailBytes);
   }
   return [...sets.values()].sort((a, b) => b.time - a.time);
+}
+
+function isKeptSnapshot(name: string): boolean {
+  return name.includes("-snapshot.");
 }
 
 export function* listKept(io: DiskIo): DiskJob<KeptSet[]> {
@@ -89,12 +107,19 @@ export function* timeForKept(io: DiskIo): DiskJob<Millis> {
 export function beyondLimit(sets: readonly KeptSet[], limit: number, historyBytes: number): KeptSet[] {
   const isDefault = limit < 0;
   let room = isDefault ? historyBytes : limit;
-  return sets.slice(isDefault ? 1 : 0).filter((set) => {
+  const removed: KeptSet[] = [];
+  for (const set of sets.slice(isDefault ? 1 : 0)) {
     const bytes = isDefault ? (set.tailBytes ?? set.bytes) : set.bytes;
-    if (bytes > room) return true;
-    room -= bytes;
-    return false;
-  });
+    const logBytes = set.bytes - set.snapshotBytes;
+    if (bytes <= room) room -= bytes;
+    else if (set.tailBytes === undefined || logBytes > room) removed.push(set);
+    else {
+      // The snapshots beside a tail must not cost it its place.
+      room -= logBytes;
+      removed.push({ ...set, files: set.files.filter(isKeptSnapshot), bytes: set.snapshotBytes });
+    }
+  }
+  return removed;
 }
 
 /** Appends the bytes of the log `file` from `start` to `end`, or to its end, to `copy`, and makes that durable. */

@@ -1,6 +1,5 @@
 /**
- * Carries out the plan of tail-plan.ts, as part of a change that renames all the old files (history-rewrite.ts). The files
- * that the tail does not need are removed first.
+ * Carries out the plan of tail-plan.ts, under the note of a change that renames all the old files (history-rewrite.ts).
  *
  * The plan is stored in `version-2/nextTail`, and not in the note of the change. So releases before 0.10.0 can finish that
  * change too. They keep every file that is left.
@@ -8,10 +7,11 @@
 import type { FileName, Millis } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
-import { attempt, batchesOf, StorageError } from "./disk-runner.ts";
+import { attempt, batchesOf, StorageError, unlessMissing } from "./disk-runner.ts";
+import type { LogFile, SnapshotFile } from "./files.ts";
 import { fileIn, LOG_DIRECTORY, logFileName, SNAPSHOT_DIRECTORY } from "./files.ts";
-import { FILE_HEADER_BYTES, logHeader } from "./formats.ts";
-import { copyLog, keptName, tailSizeName } from "./kept-files.ts";
+import { logHeader } from "./formats.ts";
+import { copyLog, keptName, listKept, renameKept, tailSizeName } from "./kept-files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { namesOf } from "./listing.ts";
 import { readSmallFile, replaceFile, smallFileText, writeSmallFile } from "./small-file.ts";
@@ -59,45 +59,34 @@ function* cutPadding(io: DiskIo, logs: readonly LogEnd[]): DiskJob {
   }
 }
 
+export function needsSnapshot({ snapshotsFrom }: Tail, { zxid }: SnapshotFile): boolean {
+  return zxid >= snapshotsFrom;
+}
+
 /**
- * Whether the logs of the plan are all there, so that the other files are redundant. If not, an earlier run has removed
- * those already, or a purge of another process has left some txns only in the snapshots.
+ * Takes all the `old` files out of the history, and can be repeated after a crash. A purge by another process may still be
+ * removing logs. So no snapshot is removed until every log of the tail is among the kept files.
  */
-function hasAllLogs(tail: Tail, { logs }: HistoryFiles): boolean {
-  const planned = logs.filter(({ zxid }) => zxid >= tail.from);
-  return planned.length === tail.count && planned[0]?.zxid === tail.from;
-}
+export function* keepTail(io: DiskIo, old: HistoryFiles, tail: Tail, time: Millis): DiskJob {
+  const copied = tail.copied !== undefined && (yield* copyEnd(io, tail.copied, time)) ? tail.copied.file : undefined;
+  const isRenamed = ({ file, zxid }: LogFile): boolean => zxid >= tail.from && file !== copied;
+  const snapshots = old.snapshots.filter((snapshot) => needsSnapshot(tail, snapshot));
+  yield* renameKept(io, namesOf({ snapshots, logs: old.logs.filter(isRenamed) }), "truncated", time, unlessMissing);
 
-/** The `old` files that `tail` does not need. */
-export function redundantFiles(tail: Tail, old: HistoryFiles): FileName[] {
-  if (!hasAllLogs(tail, old)) return [];
-  return namesOf({
-    snapshots: old.snapshots.filter(({ zxid }) => zxid < tail.snapshotsFrom),
-    logs: old.logs.filter(({ zxid }) => zxid < tail.from),
+  const set = (yield* listKept(io)).find((each) => each.time === time);
+  const isComplete = set?.files.filter((file) => file.includes(`-${time}-log.`)).length === tail.count;
+  if (!isComplete || set.bytes > tail.bytes) yield* recordTailSize(io, tail, time);
+
+  const rest = namesOf({
+    snapshots: old.snapshots.filter((snapshot) => !needsSnapshot(tail, snapshot)),
+    logs: old.logs.filter((log) => !isRenamed(log)),
   });
-}
-
-/** Removes the `old` files that `tail` does not need, and returns those to rename. It can be repeated after a crash. */
-export function* reduceToTail(io: DiskIo, old: HistoryFiles, tail: Tail, time: Millis): DiskJob<FileName[]> {
-  if (!hasAllLogs(tail, old)) return namesOf(old);
-
-  // These go first, since the copy may need their space.
-  yield* io.remove(redundantFiles(tail, old));
+  if (!isComplete) return yield* renameKept(io, rest, "truncated", time, unlessMissing);
+  yield* io.remove(rest);
   yield* io.all([io.cx.syncDirectory(SNAPSHOT_DIRECTORY), io.cx.syncDirectory(LOG_DIRECTORY)]);
-
-  const copied = tail.copied !== undefined && (yield* copyEnd(io, tail.copied, time)) ? tail.copied : undefined;
-  const logs = old.logs.filter(({ file, zxid }) => zxid >= tail.from && file !== copied?.file);
-  const copyBytes = copied === undefined ? 0 : FILE_HEADER_BYTES + copied.end - copied.length;
-  const hasLongerLogs = logs.reduce((sum, { size }) => sum + size, copyBytes) > tail.bytes;
-  if (hasLongerLogs || tail.snapshotsFrom !== Infinity) yield* recordTailSize(io, tail, time);
-  if (copied !== undefined) {
-    yield* io.remove([copied.file]);
-    yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
-  }
-  return namesOf({ snapshots: old.snapshots.filter(({ zxid }) => zxid >= tail.snapshotsFrom), logs });
 }
 
-/** False if the copy cannot be written. The whole log is then renamed, which needs no space. */
+/** False if the log is gone, or if the copy cannot be written. The whole log is then renamed, which needs no space. */
 function* copyEnd(io: DiskIo, { file, first, length, end }: Cut, time: Millis): DiskJob<boolean> {
   yield* io.remove([TEMPORARY_LOG]);
   io.cx.append(TEMPORARY_LOG, logHeader());
@@ -106,7 +95,6 @@ function* copyEnd(io: DiskIo, { file, first, length, end }: Cut, time: Millis): 
     return false;
   }
   yield* io.must(io.cx.rename(TEMPORARY_LOG, keptName("truncated", time, logFileName(first))));
-  yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
   return true;
 }
 
@@ -114,5 +102,4 @@ function* copyEnd(io: DiskIo, { file, first, length, end }: Cut, time: Millis): 
 function* recordTailSize(io: DiskIo, { bytes }: Tail, time: Millis): DiskJob {
   const error = yield* attempt(replaceFile(io, tailSizeName(time, bytes), new Uint8Array(0), TEMPORARY_LOG));
   if (error instanceof StorageError && error.code !== "full") throw error;
-  yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
 }

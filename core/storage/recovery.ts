@@ -38,6 +38,7 @@ import { DATA_ROOT, LOG_ROOT, entriesOf } from "./listing.ts";
 import type { LoggedTxn } from "./log-replay.ts";
 import { mayLackWrites } from "./log-replay.ts";
 import { pathsWithoutAcl } from "./missing-acls.ts";
+import { NEWEST_REPLACED } from "./outdated-note.ts";
 import { autopurge } from "./purge.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import { TEMPORARY_LOG } from "./staged-log.ts";
@@ -185,7 +186,8 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
   const logs = logsIn(log);
   const leftovers = temporariesIn(data);
   if (log.some(({ name }) => name === baseNameOf(TEMPORARY_LOG))) leftovers.push(TEMPORARY_LOG);
-  if (data.some(({ name }) => name === baseNameOf(NEXT_TAIL))) leftovers.push(NEXT_TAIL);
+  for (const file of [NEXT_TAIL, NEWEST_REPLACED])
+    if (data.some(({ name }) => name === baseNameOf(file))) leftovers.push(file);
   if (logs.at(-1)?.size === 0) {
     const { file } = logs.pop()!;
     io.cx.facts.log("warn", "removing an empty transaction log", { file: displayName(file, config.description) });

@@ -5,7 +5,7 @@
  *
  * A purge goes by size, so a set that has more than the tail must not be removed where the tail alone would stay. Under
  * the default limit, such a set therefore counts with the size of its tail. A configured limit is strict, so a tail that
- * fits into it is always read, and kept alone.
+ * fits into it is always read to its end, and its logs hold nothing else.
  */
 import type { FileName, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -59,6 +59,7 @@ export interface LogEnd {
 }
 
 export interface TailPlan {
+  readonly files: HistoryFiles;
   readonly tail: Tail;
   readonly padded: readonly LogEnd[];
 }
@@ -149,7 +150,8 @@ class TailSearch {
     const { log, cut } = this.#start;
     const copied = this.#isCopied(log, cut) ? cut : undefined;
     return {
-      tail: this.#tailFrom(log, this.#fitsOnlyWithoutSnapshots ? Infinity : this.#gapSnapshot, copied),
+      files: this.#files,
+      tail: this.#tailFrom(log, this.#gapSnapshot, copied),
       padded: this.#padded.filter(({ file, zxid }) => zxid >= log.zxid && file !== copied?.file),
     };
   }
@@ -157,7 +159,11 @@ class TailSearch {
   /** If the reading has stopped in `current`. Every later file is kept as it is. */
   planUnread(current: LogFile): TailPlan {
     const snapshotsFrom = Math.min(this.#gapSnapshot, this.#dueSnapshot);
-    return { tail: this.#tailFrom(this.#start?.log ?? current, snapshotsFrom, undefined), padded: [] };
+    return {
+      files: this.#files,
+      tail: this.#tailFrom(this.#start?.log ?? current, snapshotsFrom, undefined),
+      padded: [],
+    };
   }
 
   #tailFrom({ zxid: from }: LogFile, snapshotsFrom: number, copied: Cut | undefined): Tail {
@@ -167,12 +173,6 @@ class TailSearch {
 
   get #fitsLimit(): boolean {
     return this.#bytes <= this.#limit;
-  }
-
-  /** A purge would then remove the logs together with the snapshots. */
-  get #fitsOnlyWithoutSnapshots(): boolean {
-    const snapshots = this.#files.snapshots.filter(({ zxid }) => zxid >= this.#gapSnapshot);
-    return this.#fitsLimit && snapshots.reduce((sum, { size }) => sum + size, this.#bytes) > this.#limit;
   }
 
   #proves(reader: TxnLogReader): boolean {

@@ -134,9 +134,14 @@ const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   "SNAP that keeps a long tail": [
     plus(`${SNAPSHOT}.tmp`),
     job((io) =>
-      replaceKeepingTail(io, config, SNAPSHOT, { tail: { bytes: 9, from: 1, count: 1, snapshotsFrom: 2 }, padded: [] }),
+      replaceKeepingTail(io, config, SNAPSHOT, {
+        tail: { bytes: 9, from: 1, count: 1, snapshotsFrom: 2 },
+        padded: [],
+        files: { snapshots: [], logs: [] },
+      }),
     ),
   ],
+  "SNAP of an older tree": [history(2), job((io) => resetHistory(io, config, "data/version-2/snapshot.2" as FileName))],
   "interrupted restore": [plus(REWRITE_NOTE, "restore snapshot.2"), finish],
   "restore of an earlier release": [plus("data/restore.100000001"), job((io) => resolveLeftoverRestore(io, config))],
   repair: [plus(REWRITE_NOTE, "repair requested"), job(repair)],

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
+import { DiskRunner } from "../../../core/storage/disk-runner.ts";
 import { logFileName, REWRITE_NOTE, snapshotFileName } from "../../../core/storage/files.ts";
 import { finishRewrite, replaceKeepingTail } from "../../../core/storage/history-rewrite.ts";
 import { NEXT_TAIL } from "../../../core/storage/kept-tail.ts";
@@ -10,8 +11,8 @@ import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { OLD_TIME, oldData } from "../../support/old-data.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
-import { configWith, HistoryWriter, recovered } from "../../support/storage-history.ts";
-import { filesOf } from "./disks.ts";
+import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
+import { diskOf, filesOf } from "./disks.ts";
 import { beforeSnap, keptTxns, SURVIVALS } from "./truncation-setup.ts";
 
 const E1 = packZxid(1, 1);
@@ -105,8 +106,8 @@ test("a configured limit counts all files of a set that has more than its tail",
   const { files, first } = oldData();
   const disk = received(files);
   snap(disk, first, { config: LOW });
-  const keptSizeLimit = keptBytes(disk) - 1;
-  expect(keptSizeLimit).toBeGreaterThan(tailOf(files, first).bytes);
+  const keptSizeLimit = 2 * tailOf(files, first).bytes;
+  expect(keptBytes(disk)).toBeGreaterThan(keptSizeLimit);
   runJob(disk, (io) => purge(io, 3, { keptSizeLimit }));
   expect(keptOn(disk)).toEqual([]);
 });
@@ -170,19 +171,49 @@ test("a SNAP renames the whole log if the copy of its end does not fit on the di
   expect(keptTxns(disk.files())).toEqual([4, 5, 6, E1, E2]);
 });
 
-test.each([0, 3])("a SNAP keeps the snapshots if another process has removed a planned log (%i)", (offset) => {
-  const { files, first, last } = oldData({ logs: 3 });
-  const plan = runJob(received(files), (io) => planTail(io, configWith(), { zxid: first }));
-  const disk = received(filesOf({ [logFileName(first + offset)]: undefined }, files));
-  expect(runJob(disk, (io) => replaceKeepingTail(io, configWith(), SNAPSHOT, plan))).toBeUndefined();
-  expect(keptOn(disk).map(([, bytes]) => bytes)).toContainEqual(files.get(snapshotFileName(last, "none")));
+test.each([0, 3])(
+  "whenever another process removes a log (%i), a SNAP keeps its txns or a later snapshot",
+  (offset) => {
+    const { files, first, last } = oldData({ logs: 3 });
+    const plan = runJob(received(files), (io) => planTail(io, configWith(), { zxid: first }));
+    for (let steps = 0; steps < 70; steps++) {
+      const disk = diskOf({}, received(files).files());
+      const runner = new DiskRunner();
+      const results = [];
+      const job = (io) => replaceKeepingTail(io, configWith(), SNAPSHOT, plan);
+      disk.event((cx) => runner.run(cx, job, (_, error) => results.push(error)));
+      for (let i = 0; i < steps && disk.pendingCount > 0; i++) disk.completeOne(runner);
+      disk.delete(logFileName(first + offset));
+      disk.settle(runner);
+      expect(results).toEqual([undefined]);
+      const hasSnapshot = disk.names().some((name) => name.endsWith(`-snapshot.${last.toString(16)}`));
+      const txns = keptTxns(new Map(disk.names().map((name) => [name, disk.read(name)])));
+      expect(hasSnapshot, `step ${steps}`).toBe(txns.filter((zxid) => zxid > first).length < last - first);
+    }
+  },
+);
+
+test("a SNAP keeps a snapshot that stands for a gap between two logs, and a purge gives it up before the logs", () => {
+  const old = oldData({ logs: 3 });
+  const files = filesOf({ [logFileName(old.first + 3)]: undefined }, old.files);
+  const { bytes: keptSizeLimit, zxids } = tailOf(files, old.first);
+  const disk = received(files);
+  snap(disk, old.first, { config: { keptSizeLimit } });
+  expect(keptOn(disk).map(([, bytes]) => bytes)).toContainEqual(files.get(snapshotFileName(old.first + 5, "none")));
+  runJob(disk, (io) => purge(io, 3, { keptSizeLimit }));
+  expect([keptBytes(disk), keptTxns(disk.files())]).toEqual([keptSizeLimit, zxids]);
 });
 
-test("a SNAP keeps a snapshot that stands for a gap between two logs", () => {
-  const { files, first } = oldData({ logs: 3 });
-  const disk = received(filesOf({ [logFileName(first + 3)]: undefined }, files));
-  snap(disk, first);
-  expect(keptOn(disk).map(([, bytes]) => bytes)).toContainEqual(files.get(snapshotFileName(first + 5, "none")));
+test.each([
+  ["keep snapshot.3", undefined],
+  ["replaced snapshot.3 7", undefined],
+  ["keep snapshot.3", "snapshot.3 6"],
+  ["keep snapshot.3", "snapshot.0 200000000"],
+])("a start does not finish %s after another server has continued the history (%s)", (rewriting, newestReplaced) => {
+  const files = filesOf({ rewriting, newestReplaced }, beforeSnap());
+  const disk = new SimStorage(files);
+  expect(recover(disk)).toEqual({ fatal: expect.stringMatching(/another server.*vivarium data repair/) });
+  expect(disk.files()).toEqual(files);
 });
 
 test.each([

@@ -54,6 +54,7 @@ const FILES: Record<string, Record<string, Source>> = {
     order: ORDER,
   },
   nextIdentity: { content: { reason: "It matters only between two histories, where H1 to H6 check the outcome." } },
+  newestReplaced: { content: by("R2", "checkers/repairs") },
   nextTail: { content: KEPT },
   "zoo.cfg.dynamic.N zoo.cfg.dynamic.next": {
     "version members": CONTENTS,
