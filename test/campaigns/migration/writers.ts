@@ -51,7 +51,8 @@ export async function startWriter(hosts: string, path: string) {
       assert.ifError(failure);
       for (const { clientPort } of members) {
         const direct = await connect(`127.0.0.1:${clientPort}`);
-        await readCount(direct).finally(() => direct.close());
+        await readCount(direct);
+        await direct.close();
       }
       return acknowledged;
     },

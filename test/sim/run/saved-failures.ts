@@ -38,7 +38,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: patch("D6", COMPLETENESS, "loaded === undefined", "false"),
   },
   "standalone-starts-without-a-middle-log": {
-    bug: patch("D6", COMPLETENESS, "isGapMarked(marksIn(data), last, zxid)", "false"),
+    bug: patch("D6", COMPLETENESS, "isGapMarked(marks, last, zxid)", "false"),
   },
   "lost-log-held-only-a-session": {
     bug: patch("D6", COMPLETENESS, "isOfStandalone && config.forceSync !== false", "false"),
