@@ -35,7 +35,7 @@ import { keepTail, needsSnapshot, NEXT_TAIL, prepareTail, readNextTail } from ".
 import { Lineage } from "./lineage-file.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory, namesOf } from "./listing.ts";
-import { checkNoteIsCurrent, recordNewestReplaced } from "./outdated-note.ts";
+import { checkNoteIsCurrent, NEWEST_REPLACED, recordNewestReplaced } from "./outdated-note.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
@@ -76,7 +76,9 @@ export function* truncateHistory(
   function* prepare(): DiskJob<readonly [RewritePlan, Millis | undefined]> {
     const plan = yield* planTruncation(io, config, zxid, bugs, spans);
     const time = bugs.otherHistoryDeleted ? undefined : yield* copyTails(io, plan.cuts);
-    yield* writeNote(io, `truncate ${zxidHex(zxid)}${time === undefined ? "" : ` ${time}`}`);
+    const note = `truncate ${zxidHex(zxid)}${time === undefined ? "" : ` ${time}`}`;
+    yield* recordNewestReplaced(io, note, yield* listHistory(io));
+    yield* writeNote(io, note);
     return [plan, time];
   }
   const prepared = yield* attempt(prepare());
@@ -110,8 +112,9 @@ function* copyTails(io: DiskIo, cuts: readonly Cut[]): DiskJob<Millis> {
  */
 export function* resetHistory(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
   const plan = yield* planReset(io, config, snapshot);
-  yield* recordNewestReplaced(io, snapshot, plan);
-  yield* writeNote(io, `keep ${baseNameOf(snapshot)}`);
+  const note = `keep ${baseNameOf(snapshot)}`;
+  yield* recordNewestReplaced(io, note, plan);
+  yield* writeNote(io, note);
   yield* carryOut(io, plan, undefined);
 }
 
@@ -137,10 +140,12 @@ export function* replaceKeeping(
   const time = yield* how === "aside" ? timeForAside(io) : timeForKept(io);
   if (how === "aside" && identity !== undefined)
     yield* writeSmallFile(io, NEXT_IDENTITY, `${time}\n${formatIdentity(identity)}`);
-  if (how === "replaced" && !isRepair) yield* recordNewestReplaced(io, snapshot, yield* listHistory(io));
+  const note = `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`;
+  // A member that finishes the note of a repair does not vote.
+  if (!isRepair) yield* recordNewestReplaced(io, note, yield* listHistory(io));
   // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`);
+  yield* writeNote(io, note);
   yield* finishReplacing(io, config, snapshot, { how, time, isRepair, identity });
 }
 
@@ -148,7 +153,7 @@ export function* replaceKeeping(
 export function* replaceKeepingTail(io: DiskIo, config: ServerConfig, snapshot: FileName, plan: TailPlan): DiskJob {
   const time = yield* timeForKept(io);
   const note = `replaced ${baseNameOf(snapshot)} ${time}`;
-  yield* recordNewestReplaced(io, snapshot, plan.files);
+  yield* recordNewestReplaced(io, note, plan.files);
   // This also makes the name of the temporary snapshot durable.
   yield* prepareTail(io, note, plan);
   yield* writeNote(io, note);
@@ -192,6 +197,7 @@ function* finishReplacing(
   if (tail !== undefined) yield* io.remove([NEXT_TAIL]);
   yield* isRepair ? writeNote(io, REPAIR_REQUESTED) : removeNote(io);
   if (how === "aside" && identity !== undefined) yield* io.remove([NEXT_IDENTITY]);
+  if (how === "aside" && !isRepair) yield* io.remove([NEWEST_REPLACED]);
 }
 
 /** The identity that was stored for the change of this `time`. A crash may have left that of another change. */
@@ -225,8 +231,8 @@ export function beforeRestore(volume: "data" | "log", zxid: Zxid): DirectoryName
   return `${volume}/before-restore.${zxidHex(zxid)}` as DirectoryName;
 }
 
-/** Finishes the change that an earlier run noted. */
-export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
+/** Finishes the change that an earlier run noted. `listed` are the present files, if the caller has them. */
+export function* finishRewrite(io: DiskIo, config: ServerConfig, listed?: HistoryFiles): DiskJob {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
   // Releases before 0.4.0 also wrote "repair receiving".
@@ -237,12 +243,15 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const keeps = kind === "aside" || kind === "replaced";
   if (kind === undefined || (kind === "truncate" ? zxid === undefined : keeps !== (when !== undefined)))
     throw new StorageError("it cannot be understood");
+  const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
+  const files = listed ?? (yield* listHistory(io));
+  // Without its snapshot, a `keep` or a `restore` takes no file out of the history.
+  if (keeps || kind === "truncate" || files.snapshots.some(({ file }) => file === snapshot))
+    yield* checkNoteIsCurrent(io, text ?? "", files);
   io.cx.facts.mark?.("rewriteResumed");
   io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
-  const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
   if (kind === "restore") return yield* keepRestored(io, config, snapshot);
   if (keeps) {
-    if (kind === "replaced" && repair === undefined) yield* checkNoteIsCurrent(io, snapshot, yield* listHistory(io));
     const identity = kind === "aside" ? yield* readNextIdentity(io, Number(when)) : undefined;
     const tail = kind === "replaced" ? yield* readNextTail(io, text ?? "") : undefined;
     const replacement = { how: kind, time: Number(when), isRepair: Boolean(repair), identity, tail } as const;
@@ -250,11 +259,7 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   }
   // After a kill, the note may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  if (zxid === undefined) {
-    const reset = yield* planReset(io, config, snapshot);
-    yield* checkNoteIsCurrent(io, snapshot, reset);
-    return yield* carryOut(io, reset, undefined);
-  }
+  if (zxid === undefined) return yield* carryOut(io, yield* planReset(io, config, snapshot), undefined);
   const plan = yield* planTruncation(io, config, zxid, NO_BUGS);
   // A killed process may have cut a log without syncing it. The plan no longer shows that cut.
   const cut = (yield* listHistory(io)).logs.findLast((log) => log.zxid <= zxid);

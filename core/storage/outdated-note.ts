@@ -1,43 +1,50 @@
 /**
- * Apache's server ignores the note of an interrupted SNAP, and continues the history. To finish that SNAP afterwards would
- * take acknowledged txns away from a member that then votes. So a start refuses files that are newer than the note.
+ * Apache's server ignores the note of an interrupted change, and continues the history. To finish that change afterwards
+ * would take acknowledged txns away from a member that then votes. So a start refuses files that are newer than the note.
  *
- * The names of the old files are seldom above the snapshot's zxid. Only then does `version-2/newestReplaced` record how
- * far they go.
+ * `version-2/newestReplaced` records the highest zxid that the name of a file may have under a note. A SNAP within one
+ * history seldom needs it, and a restore never does, because the new snapshot has that zxid.
  */
 import type { FileName } from "../actor.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { StorageError } from "./disk-runner.ts";
-import { baseNameOf, fileIn, SNAPSHOT_DIRECTORY, snapshotsIn } from "./files.ts";
+import { fileIn, SNAPSHOT_DIRECTORY, snapshotsIn } from "./files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 
-/** The next start removes it. */
+/** It may stay until the history is next read from the disk. */
 export const NEWEST_REPLACED: FileName = fileIn(SNAPSHOT_DIRECTORY, "newestReplaced");
 
-/** Call it before the note that `snapshot` replaces `files`. */
-export function* recordNewestReplaced(io: DiskIo, snapshot: FileName, files: HistoryFiles): DiskJob {
-  const newest = newestAfter(snapshot, files);
-  if (newest !== undefined)
-    yield* writeSmallFile(io, NEWEST_REPLACED, `${baseNameOf(snapshot)} ${newest.toString(16)}`);
+/** Call it before `note` is written. `files` are the old ones. */
+export function* recordNewestReplaced(io: DiskIo, note: string, files: HistoryFiles): DiskJob {
+  const newest = Math.max(newestOf(files), snapshotZxidIn(note));
+  if (newest !== impliedBy(note)) yield* writeSmallFile(io, NEWEST_REPLACED, `${note}\n${newest.toString(16)}`);
 }
 
-/** Throws if one of `files` was written after that note. */
-export function* checkNoteIsCurrent(io: DiskIo, snapshot: FileName, files: HistoryFiles): DiskJob {
-  const newest = newestAfter(snapshot, files);
-  if (newest === undefined) return;
+/** Throws if one of `files` was written after `note`. */
+export function* checkNoteIsCurrent(io: DiskIo, note: string, files: HistoryFiles): DiskJob {
+  const newest = newestOf(files);
+  if (newest <= snapshotZxidIn(note)) return;
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, NEWEST_REPLACED)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
-  const [name, recorded = ""] = text?.split(" ") ?? [];
-  if (name === baseNameOf(snapshot) && newest <= Number.parseInt(recorded, 16)) return;
+  const [recordedNote, recorded = ""] = text?.split("\n") ?? [];
+  if (newest <= (recordedNote === note ? Number.parseInt(recorded, 16) : impliedBy(note))) return;
   throw new StorageError(
-    `there are later files than ${baseNameOf(snapshot)}, so another server, such as Apache's, may have acknowledged writes here since`,
+    "there are files from after it began, so another server, such as Apache's, may have acknowledged writes here",
   );
 }
 
-/** The highest zxid in the names of `files`, if it is above that of `snapshot`. */
-function newestAfter(snapshot: FileName, { snapshots, logs }: HistoryFiles): number | undefined {
-  const [named] = snapshotsIn([{ name: baseNameOf(snapshot), size: 0 }]);
-  const newest = Math.max(snapshots[0]?.zxid ?? 0, logs.at(-1)?.zxid ?? 0);
-  return named !== undefined && newest > named.zxid ? newest : undefined;
+/** The bound without a record. Releases before 0.10.0 write none, and their other changes often have later files. */
+function impliedBy(note: string): number {
+  return /^(keep \S+|restore \S+|replaced \S+ \S+)$/.test(note) ? snapshotZxidIn(note) : Infinity;
+}
+
+/** 0 if the note names no snapshot. */
+function snapshotZxidIn(note: string): number {
+  const [, name = ""] = note.split(" ");
+  return snapshotsIn([{ name, size: 0 }])[0]?.zxid ?? 0;
+}
+
+function newestOf({ snapshots, logs }: HistoryFiles): number {
+  return Math.max(snapshots[0]?.zxid ?? 0, logs.at(-1)?.zxid ?? 0);
 }

@@ -177,7 +177,7 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
     entriesOf,
   );
   if (hasRewriteNote(data)) {
-    const error = yield* attempt(finishRewrite(io, config));
+    const error = yield* attempt(finishRewrite(io, config, { snapshots, logs: logsIn(log) }));
     if (!(error instanceof StorageError)) return yield* cleanUp(io, config);
     if (error instanceof DamageError) throw error;
     const message = `the interrupted change in ${displayName(REWRITE_NOTE, config.description)} cannot be finished: ${error.message}`;

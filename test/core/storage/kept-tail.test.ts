@@ -11,7 +11,7 @@ import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { OLD_TIME, oldData } from "../../support/old-data.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
-import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
+import { configWith, HistoryWriter, recovered } from "../../support/storage-history.ts";
 import { diskOf, filesOf } from "./disks.ts";
 import { beforeSnap, keptTxns, SURVIVALS } from "./truncation-setup.ts";
 
@@ -202,18 +202,6 @@ test("a SNAP keeps a snapshot that stands for a gap between two logs, and a purg
   expect(keptOn(disk).map(([, bytes]) => bytes)).toContainEqual(files.get(snapshotFileName(old.first + 5, "none")));
   runJob(disk, (io) => purge(io, 3, { keptSizeLimit }));
   expect([keptBytes(disk), keptTxns(disk.files())]).toEqual([keptSizeLimit, zxids]);
-});
-
-test.each([
-  ["keep snapshot.3", undefined],
-  ["replaced snapshot.3 7", undefined],
-  ["keep snapshot.3", "snapshot.3 6"],
-  ["keep snapshot.3", "snapshot.0 200000000"],
-])("a start does not finish %s after another server has continued the history (%s)", (rewriting, newestReplaced) => {
-  const files = filesOf({ rewriting, newestReplaced }, beforeSnap());
-  const disk = new SimStorage(files);
-  expect(recover(disk)).toEqual({ fatal: expect.stringMatching(/another server.*vivarium data repair/) });
-  expect(disk.files()).toEqual(files);
 });
 
 test.each([
