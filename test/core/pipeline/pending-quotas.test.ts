@@ -178,9 +178,11 @@ const changeOf = (node, data, flags) =>
     fc.tuple(node, data).map((args) => set(...args)),
     node.map(deleteOp),
   );
+/** If a nested quota ends with a session, the outer usage depends on the order of that session's deletes, which is free. */
+const isOrderDependent = ({ request }) => request.path === `${QUOTA}/b/zookeeper_limits` && request.flags === EPHEMERAL;
 const op = fc.oneof(
   { weight: 2, arbitrary: changeOf(path, fc.nat(9), fc.nat(3)) },
-  changeOf(quotaNode, quotaText, fc.constantFrom(0, 0, EPHEMERAL)),
+  changeOf(quotaNode, quotaText, fc.constantFrom(0, 0, EPHEMERAL)).filter((change) => !isOrderDependent(change)),
 );
 const step = fc.record({
   ops: fc.array(op, { maxLength: 2 }),
