@@ -110,10 +110,15 @@ function* copyTails(io: DiskIo, cuts: readonly Cut[]): DiskJob<Millis> {
  * learner's only if the learner's history continues from it, so the old logs replay to the old history. If the tree is
  * not older, they hold nothing to replay.
  */
-export function* resetHistory(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
+export function* resetHistory(
+  io: DiskIo,
+  config: ServerConfig,
+  snapshot: FileName,
+  isBesideApache: boolean = false,
+): DiskJob {
   const plan = yield* planReset(io, config, snapshot);
   const note = `keep ${baseNameOf(snapshot)}`;
-  yield* recordNewestReplaced(io, note, plan);
+  yield* recordNewestReplaced(io, note, plan, isBesideApache);
   yield* writeNote(io, note);
   yield* carryOut(io, plan, undefined);
 }

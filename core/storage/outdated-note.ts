@@ -2,10 +2,12 @@
  * Apache's server ignores the note of an interrupted change, and continues the history. To finish that change afterwards
  * would take acknowledged txns away from a member that then votes. So a start refuses files that are newer than the note.
  *
- * `version-2/newestReplaced` records the highest zxid that the name of a file may have under a note. A SNAP within one
- * history seldom needs it, and a restore never does, because the new snapshot has that zxid.
+ * `version-2/newestReplaced` records the highest zxid that the name of a file may have under a note. Releases before
+ * 0.10.0 write none, and nor does an ordinary SNAP among Vivarium's servers. The note alone then gives a bound.
  */
 import type { FileName } from "../actor.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { epochOf, packZxid, ZXID_COUNTER_MAX } from "../base/zxid.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { StorageError } from "./disk-runner.ts";
 import { fileIn, SNAPSHOT_DIRECTORY, snapshotsIn } from "./files.ts";
@@ -15,10 +17,17 @@ import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 /** It may stay until the history is next read from the disk. */
 export const NEWEST_REPLACED: FileName = fileIn(SNAPSHOT_DIRECTORY, "newestReplaced");
 
-/** Call it before `note` is written. `files` are the old ones. */
-export function* recordNewestReplaced(io: DiskIo, note: string, files: HistoryFiles): DiskJob {
-  const newest = Math.max(newestOf(files), snapshotZxidIn(note));
-  if (newest !== impliedBy(note)) yield* writeSmallFile(io, NEWEST_REPLACED, `${note}\n${newest.toString(16)}`);
+/** Call it before `note` is written. `files` are the old ones. `isBesideApache`: the leader keeps no lineage. */
+export function* recordNewestReplaced(
+  io: DiskIo,
+  note: string,
+  files: HistoryFiles,
+  isBesideApache: boolean = false,
+): DiskJob {
+  const snapshot = snapshotZxidIn(note);
+  const newest = Math.max(newestOf(files), snapshot);
+  if (isBesideApache || newest > snapshot || impliedBy(note) === Infinity)
+    yield* writeSmallFile(io, NEWEST_REPLACED, `${note}\n${newest.toString(16)}`);
 }
 
 /** Throws if one of `files` was written after `note`. */
@@ -34,9 +43,12 @@ export function* checkNoteIsCurrent(io: DiskIo, note: string, files: HistoryFile
   );
 }
 
-/** The bound without a record. Releases before 0.10.0 write none, and their other changes often have later files. */
+/** The bound without a record. It must admit whatever an earlier release has left. */
 function impliedBy(note: string): number {
-  return /^(keep \S+|restore \S+|replaced \S+ \S+)$/.test(note) ? snapshotZxidIn(note) : Infinity;
+  const snapshot = snapshotZxidIn(note) as Zxid;
+  // The learner may have logged proposals of this leader that the snapshot lacks.
+  if (note.startsWith("keep ")) return packZxid(epochOf(snapshot), ZXID_COUNTER_MAX);
+  return /^(restore \S+|replaced \S+ \S+)$/.test(note) ? snapshot : Infinity;
 }
 
 /** 0 if the note names no snapshot. */

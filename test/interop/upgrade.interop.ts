@@ -126,7 +126,8 @@ test("0.9.0 finishes a SNAP that was killed while it renamed a long tail, and ke
 
   member.launch("vivarium", buildRelease(COMMITS["0.9.0"]));
   await ensemble.awaitServing(60_000);
-  expect([count(/^truncated-\d+-log/), count(/^rewriting$/)]).toEqual([300, 0]);
+  // It keeps the whole first log, beside the copy of its end.
+  expect([count(/^truncated-\d+-log/), count(/^rewriting$/)]).toEqual([301, 0]);
   await ensemble.restart(member);
-  expect([count(/^truncated-\d+-log/), count(/^nextTail$/)]).toEqual([300, 0]);
+  expect([count(/^truncated-\d+-log/), count(/^nextTail$/)]).toEqual([301, 0]);
 });

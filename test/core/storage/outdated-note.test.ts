@@ -25,7 +25,7 @@ test.each([
   ["TRUNC", 4, (io) => truncateHistory(io, config, 4)],
   ["restore", NEWEST, (io) => noteRestore(io, named(NEWEST))],
   ...[3, NEWEST].flatMap((zxid) => [
-    ["SNAP", zxid, (io) => resetHistory(io, config, named(zxid))],
+    ["SNAP from Apache", zxid, (io) => resetHistory(io, config, named(zxid), true)],
     ["SNAP that keeps files", zxid, (io) => replaceKeeping(io, config, named(zxid), "replaced", false)],
     ["SNAP that sets files aside", zxid, (io) => replaceKeeping(io, config, named(zxid), "aside", false)],
   ]),
@@ -43,4 +43,11 @@ test.each([
 test("the record of another change does not apply to a TRUNC of an earlier release", () => {
   const files = filesOf({ rewriting: "truncate 4", newestReplaced: "truncate 1 7\n1" }, beforeSnap());
   expect(recovered(new SimStorage(files)).lastZxid).toBe(4);
+});
+
+test("without a record, a SNAP is finished over later files of its epoch, as an earlier release leaves them", () => {
+  const files = filesOf({ rewriting: "keep snapshot.3" }, beforeSnap());
+  expect(recover(new SimStorage(files))).toEqual({ fatal: expect.stringContaining("another server") });
+  const oneEpoch = filesOf({ "log.100000001": undefined, "snapshot.100000002": undefined }, files);
+  expect(recovered(new SimStorage(oneEpoch)).lastZxid).toBe(3);
 });
