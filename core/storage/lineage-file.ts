@@ -10,16 +10,20 @@ import type { Zxid } from "../base/zxid.ts";
 import { epochOf, nextZxid, parseZxidHex, zxidHex } from "../base/zxid.ts";
 import { crc32 } from "../base/checksums.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
+import type { DataTree } from "../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { Identity } from "./identity.ts";
-import { formatIdentity, parseIdentity } from "./identity.ts";
+import { formatIdentity, parseIdentity, restoredIdentity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
 import { formatSpans, lastTxnAt, parseSpans, withSpan } from "./lineage.ts";
 import { entriesOf } from "./listing.ts";
 import type { LossRecord } from "./loss-record.ts";
 import { formatLoss, lossUnder, parseLoss } from "./loss-record.ts";
+import { RecoveryCell } from "./recovery-events.ts";
+import type { OpenChoice, SharedLineage, StoredState } from "./recovery-state.ts";
+import { NOTHING_STORED } from "./recovery-state.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { FileEntry } from "../actor.ts";
 import { invariant } from "../invariant.ts";
@@ -32,23 +36,6 @@ interface Extent {
   readonly fuzzyUntil?: Zxid | undefined;
 }
 
-/** What a leader sends of its lineage. */
-export interface SharedLineage {
-  readonly spans: Spans;
-  /** Undefined until a leader has drawn one, and under a leader without one. */
-  readonly identity: Identity | undefined;
-  readonly loss?: LossRecord | undefined;
-}
-
-/**
- * A wait for the operator's choice between two histories. It is stored, so that no restart makes the choice.
- * - `fork`: a quorum serves without this history's spans `spanIds`. `id` stands in for the id of its ensemble.
- * - `seeded`: the voter `id` was given later txns than a quorum has.
- */
-export type OpenChoice =
-  | { readonly kind: "fork"; readonly id: number; readonly spanIds: readonly number[] }
-  | { readonly kind: "seeded"; readonly id: number };
-
 export function formatLineage({ spans, identity, loss }: SharedLineage): string {
   return formatIdentity(identity) + formatLoss(loss) + formatSpans(spans);
 }
@@ -57,27 +44,43 @@ export function parseLineage(text: string): SharedLineage {
   return { spans: parseSpans(text), identity: parseIdentity(text), loss: parseLoss(text) };
 }
 
+/** Reads and writes the stored part of a member's recovery state. */
 export class Lineage implements SharedLineage {
-  spans: Spans = [];
-  identity: Identity | undefined;
-  /** This history is given up for another. This server does not vote until it has a leader's. */
-  isOther = false;
-  /** It ends when this server leads, follows, or gives its history up. */
-  openChoice: OpenChoice | undefined;
-  /** Since when a leader of an earlier epoch has lacked txns of this history. Kept in memory only. */
-  doubted: { readonly epoch: number; readonly since: Millis } | undefined;
-  /** Set if data of this epoch was copied in ("seeded") without epoch files, and no leader has been followed since. */
-  seededEpoch: number | undefined;
-  loss: LossRecord | undefined;
-  /** The loss that the last election accepts. It is recorded once this server leads or follows. Kept in memory only. */
-  electedLoss: LossRecord | undefined;
-  /** This server has given up its txns after this one, and has neither led nor followed since. */
-  salvagedTo: Zxid | undefined;
-  /** An automatic recovery has waited for this server's missing logs, and it has neither led nor followed since. */
-  areLogsAwaited = false;
-  /** This process has served with this history. Not stored. */
-  hasServed = false;
-  #stored: string | undefined = this.#text;
+  readonly #recovery: RecoveryCell;
+  /** The file's text. Undefined while it is unknown. */
+  #written: string | undefined = formatStored(NOTHING_STORED);
+
+  constructor(recovery: RecoveryCell = new RecoveryCell()) {
+    this.#recovery = recovery;
+  }
+
+  get spans(): Spans {
+    return this.#recovery.stored.spans;
+  }
+  get identity(): Identity | undefined {
+    return this.#recovery.stored.identity;
+  }
+  get loss(): LossRecord | undefined {
+    return this.#recovery.stored.loss;
+  }
+  get isOther(): boolean {
+    return this.#recovery.stored.isOther;
+  }
+  get openChoice(): OpenChoice | undefined {
+    return this.#recovery.stored.openChoice;
+  }
+  get seededEpoch(): number | undefined {
+    return this.#recovery.stored.seededEpoch;
+  }
+  get salvagedTo(): Zxid | undefined {
+    return this.#recovery.stored.salvagedTo;
+  }
+  get areLogsAwaited(): boolean {
+    return this.#recovery.stored.areLogsAwaited;
+  }
+  get hasServed(): boolean {
+    return this.#recovery.memory.hasServed;
+  }
 
   /** Call it before the epoch files are created. */
   *load(io: DiskIo, history: Extent): DiskJob {
@@ -88,8 +91,8 @@ export class Lineage implements SharedLineage {
     // If data was copied in, an existing lineage file describes the previous data.
     if (!hasEpochFiles(files) && (hasFile || lastZxid > 0)) {
       this.reset();
-      this.identity = this.loss = this.salvagedTo = undefined;
-      this.seededEpoch = lastZxid > 0 ? epochOf(lastZxid) : undefined;
+      const seededEpoch = lastZxid > 0 ? epochOf(lastZxid) : undefined;
+      this.#recovery.store({ identity: undefined, loss: undefined, salvagedTo: undefined, seededEpoch });
       yield* this.write(io);
     }
     // A salvage removes currentEpoch first, and writes it last.
@@ -102,7 +105,7 @@ export class Lineage implements SharedLineage {
    */
   *onSalvaged(io: DiskIo, { lastZxid, fuzzyUntil = lastZxid }: Extent): DiskJob {
     if (fuzzyUntil <= lastZxid || this.spans.length === 0) return;
-    this.spans = [];
+    this.#recovery.store({ spans: [] });
     yield* this.write(io);
   }
 
@@ -118,73 +121,87 @@ export class Lineage implements SharedLineage {
     const lineage = new Lineage();
     if (!(yield* lineage.#read(io))) return;
     lineage.begin(last, nextZxid(last), prng);
-    lineage.isOther = false;
+    lineage.#recovery.store({ isOther: false });
     // A full disk does not stop a standalone server.
     if ((yield* attempt(lineage.write(io))) instanceof StorageError) yield* io.remove([LINEAGE_FILE]);
   }
 
   /** Drops the stored lineage of a history that is set aside. The new history is of the ensemble with `identity`. */
   static *replace(io: DiskIo, identity: Identity | undefined): DiskJob {
-    const lineage = new Lineage();
-    lineage.identity = identity;
+    const lineage = new Lineage(new RecoveryCell({ ...NOTHING_STORED, identity }));
     yield* identity === undefined ? io.remove([LINEAGE_FILE]) : lineage.write(io);
   }
 
   /** Begins a span: this server writes the txns from `from` on. */
-  begin(last: Zxid, from: Zxid, prng: Prng): void {
+  begin(last: Zxid, from: Zxid, prng: Prng, identity: Identity | undefined = this.identity): void {
     invariant(from > last, "a span begins after the history that it continues");
-    this.spans = withSpan(this.spans, Math.max(last, 0) as Zxid, from, 1 + prng.below(0xffff_ffff));
-    this.loss = this.#ownLoss;
+    const id = 1 + prng.below(0xffff_ffff);
+    this.#recovery.store({ identity, spans: withSpan(this.spans, Math.max(last, 0) as Zxid, from, id) });
+    this.#recovery.store({ loss: this.#ownLoss });
     this.#endRecovery();
   }
 
   /** The spans no longer describe the history, and the file may be gone. */
   reset(): void {
-    this.spans = [];
-    this.isOther = false;
-    this.openChoice = undefined;
-    this.#stored = undefined;
+    this.#recovery.store({ spans: [], isOther: false, openChoice: undefined });
+    this.#written = undefined;
+  }
+
+  /** An online restore has replaced the history by `tree`. */
+  onRestored(tree: DataTree): void {
+    const identity = this.identity && restoredIdentity(this.identity, tree);
+    this.reset();
+    this.#recovery.store({ identity });
+  }
+
+  /** A leader of the earlier `epoch` lacks txns of this history. Returns since when it has. */
+  doubt(epoch: number, now: Millis): Millis {
+    if (this.#recovery.memory.doubted?.epoch !== epoch) this.#recovery.update({ doubted: { epoch, since: now } });
+    return this.#recovery.memory.doubted?.since ?? now;
   }
 
   /** The operator has accepted a loss of data: this server votes with its history up to `last`. */
   *resume(io: DiskIo, last: Zxid): DiskJob {
     // With nothing left, its ensemble begins anew.
-    if (last <= 0) [this.identity, this.spans] = [undefined, []];
-    this.isOther = false;
+    if (last <= 0) this.#recovery.store({ identity: undefined, spans: [] });
     this.#endRecovery();
-    this.salvagedTo = Math.max(last, 0) as Zxid;
+    this.#recovery.store({ isOther: false, salvagedTo: Math.max(last, 0) as Zxid });
     yield* this.write(io);
   }
 
   /** This server follows a leader with this lineage, or with none. Returns whether the file has to be written. */
   adopt(theirs: SharedLineage | undefined): boolean {
-    this.spans = theirs?.spans ?? this.spans;
-    this.identity = theirs?.identity;
-    this.loss = lossUnder(theirs, this.#ownLoss);
+    this.#recovery.store({ spans: theirs?.spans ?? this.spans, identity: theirs?.identity });
+    this.#recovery.store({ loss: lossUnder(theirs, this.#ownLoss) });
     this.#endRecovery();
     return !this.isStored;
   }
 
   get #ownLoss(): LossRecord | undefined {
-    const { electedLoss, spans } = this;
-    return electedLoss === undefined ? this.loss : { ...electedLoss, zxid: lastTxnAt(spans, electedLoss.zxid) };
+    const { electedLoss } = this.#recovery.memory;
+    return electedLoss === undefined ? this.loss : { ...electedLoss, zxid: lastTxnAt(this.spans, electedLoss.zxid) };
   }
 
   #endRecovery(): void {
-    this.seededEpoch = this.openChoice = this.electedLoss = this.salvagedTo = undefined;
-    this.areLogsAwaited = false;
+    this.#recovery.store({
+      seededEpoch: undefined,
+      openChoice: undefined,
+      salvagedTo: undefined,
+      areLogsAwaited: false,
+    });
+    this.#recovery.update({ electedLoss: undefined });
   }
 
   get isStored(): boolean {
-    return this.#stored === this.#text;
+    return this.#written === this.#text;
   }
 
   /** One job at a time may write. It may be cancelled. */
   *write(io: DiskIo): DiskJob {
     const text = this.#text;
-    this.#stored = undefined;
+    this.#written = undefined;
     yield* explain(`${LINEAGE_FILE} cannot be written`, writeSmallFile(io, LINEAGE_FILE, `${text}${checksumOf(text)}`));
-    this.#stored = text;
+    this.#written = text;
   }
 
   /** False if the file is missing or damaged. */
@@ -200,23 +217,36 @@ export class Lineage implements SharedLineage {
       io.cx.facts.log("warn", "ignoring an unusable lineage file", { file: LINEAGE_FILE });
       return false;
     }
-    ({ spans: this.spans, identity: this.identity, loss: this.loss } = parseLineage(text));
-    this.seededEpoch = parseZxidHex(/^seeded (.*)$/m.exec(text)?.[1] ?? "");
-    this.isOther = /^other$/m.test(text);
-    this.salvagedTo = parseZxidHex(/^salvaged (.*)$/m.exec(text)?.[1] ?? "");
-    this.areLogsAwaited = /^awaits logs$/m.test(text);
-    this.openChoice = parseChoice(text);
-    this.#stored = this.#text;
+    this.#recovery.store(parseStored(text));
+    this.#written = this.#text;
     return true;
   }
 
   get #text(): string {
-    const seeded = this.seededEpoch === undefined ? "" : `seeded ${this.seededEpoch.toString(16)}\n`;
-    const other = this.isOther ? "other\n" : "";
-    const salvaged = this.salvagedTo === undefined ? "" : `salvaged ${zxidHex(this.salvagedTo)}\n`;
-    const logs = this.areLogsAwaited ? "awaits logs\n" : "";
-    return `version 1\n${seeded}${other}${salvaged}${logs}${formatChoice(this.openChoice)}${formatLineage(this)}`;
+    return formatStored(this.#recovery.stored);
   }
+}
+
+function formatStored(stored: StoredState): string {
+  const seeded = stored.seededEpoch === undefined ? "" : `seeded ${stored.seededEpoch.toString(16)}\n`;
+  const other = stored.isOther ? "other\n" : "";
+  const salvaged = stored.salvagedTo === undefined ? "" : `salvaged ${zxidHex(stored.salvagedTo)}\n`;
+  const logs = stored.areLogsAwaited ? "awaits logs\n" : "";
+  return `version 1\n${seeded}${other}${salvaged}${logs}${formatChoice(stored.openChoice)}${formatLineage(stored)}`;
+}
+
+function parseStored(text: string): StoredState {
+  const { spans, identity, loss } = parseLineage(text);
+  return {
+    spans,
+    identity,
+    loss,
+    isOther: /^other$/m.test(text),
+    openChoice: parseChoice(text),
+    seededEpoch: parseZxidHex(/^seeded (.*)$/m.exec(text)?.[1] ?? ""),
+    salvagedTo: parseZxidHex(/^salvaged (.*)$/m.exec(text)?.[1] ?? ""),
+    areLogsAwaited: /^awaits logs$/m.test(text),
+  };
 }
 
 function formatChoice(choice: OpenChoice | undefined): string {

@@ -15,8 +15,7 @@ import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
 import { markReached, reachedBy } from "../storage/history-marks.ts";
 import { replaceKeeping, replaceKeepingTail, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
-import { restoredIdentity } from "../storage/identity.ts";
-import type { SharedLineage } from "../storage/lineage-file.ts";
+import type { SharedLineage } from "../storage/recovery-state.ts";
 import { hasTxnsBetween, lastTxnUpTo, relate } from "../storage/lineage.ts";
 import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
 import { isRemoval } from "../storage/lost-files/assessment.ts";
@@ -163,9 +162,7 @@ export function installRestored(cx: Context, host: RoleHost, image: Image, zxid:
   const job = run(cx, host, done, function* (io) {
     const refusal = yield* writer.write(io, () => host.restore.onCommitPoint());
     if (refusal !== undefined) return refusal;
-    const { lineage } = host;
-    lineage.reset();
-    lineage.identity &&= restoredIdentity(lineage.identity, tree);
+    host.lineage.onRestored(tree);
     host.replaceDatabase(io.cx, databaseOf(tree, new KeyedMap(image.sessions)));
     return { how: "snap", zxid };
   });

@@ -10,12 +10,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     "this.#onSettled(cx, from, castOf(n))",
     "undefined",
   ),
-  "observer-meets-replaced-leader": patch(
-    "H6",
-    "core/zab/learner/own-history.js",
-    "now - lineage.doubted.since > patience",
-    "true",
-  ),
+  "observer-meets-replaced-leader": patch("H6", "core/zab/learner/own-history.js", "now - since > patience", "true"),
   "clone-from-a-whole-directory": patch(
     "H5",
     "core/server/peer/lifecycle.js",

@@ -9,6 +9,8 @@ import { haveLogsAppeared } from "../../storage/absent-logs.ts";
 import type { DiskIo, DiskJob } from "../../storage/disk-runner.ts";
 import { attempt, StorageError } from "../../storage/disk-runner.ts";
 import type { LossRecord } from "../../storage/loss-record.ts";
+import type { RecoveryCell } from "../../storage/recovery-events.ts";
+import type { LossCommand } from "../../storage/recovery-state.ts";
 import type { RoleHost } from "../../zab/role.ts";
 import type { Member } from "../../quorum/config-text.ts";
 import type { Contacts } from "../../quorum/contacts.ts";
@@ -22,7 +24,6 @@ import { absentMembers } from "./copies.ts";
 import { isElectedByLoss, logLoss } from "./loss-report.ts";
 import type { Expectation } from "./outcome.ts";
 import { expectationOf, outcomeOf } from "./outcome.ts";
-import type { OwnState } from "./own-state.ts";
 import { isWriting } from "./own-state.ts";
 import type { Rejoin } from "./rejoin.ts";
 import type { Situation } from "./situation.ts";
@@ -40,6 +41,7 @@ const CHECK_INTERVAL_MAX: Millis = 500;
 const REMINDER_INTERVAL: Millis = 30_000;
 
 type Host = Pick<RoleHost, "config" | "ensemble" | "disk" | "lineage"> & {
+  readonly recovery: RecoveryCell;
   readonly repair: Repair;
   readonly contacts: Contacts;
 };
@@ -95,14 +97,15 @@ export class AcceptedLoss {
 
   onElected(cx: Context, vote: Vote): void {
     const loss = { time: Math.max(0, Math.floor(cx.wall)), zxid: vote.zxid };
-    this.#host.lineage.electedLoss = isElectedByLoss(this.#life.rejoin.situation(), vote) ? loss : undefined;
+    const isByLoss = isElectedByLoss(this.#life.rejoin.situation(), vote);
+    this.#host.recovery.update({ electedLoss: isByLoss ? loss : undefined });
   }
 
   onServing(cx: Context): void {
     logLoss(cx, this.#host.lineage.loss, this.#knownLoss);
     this.checkAt =
       this.#taken !== undefined || this.#life.rejoin.situation().contestedCopies.length > 0 ? cx.now : Infinity;
-    this.#host.repair.state.update({ command: undefined, hasDroppedConfig: false });
+    this.#host.recovery.update({ command: undefined, hasDroppedConfig: false });
     this.#refusal = undefined;
     this.#logged = { reason: "", at: -Infinity };
   }
@@ -117,7 +120,7 @@ export class AcceptedLoss {
     if (cx.now < this.checkAt) return;
     const { rejoin, election } = this.#life;
     this.checkAt = cx.now + Math.min(CHECK_INTERVAL_MAX, this.#host.config.tickTime);
-    if (cx.now >= (this.#host.repair.state.value.command?.until ?? Infinity)) this.#setCommand(cx, undefined);
+    if (cx.now >= (this.#host.recovery.memory.command?.until ?? Infinity)) this.#setCommand(cx, undefined);
     if (cx.now >= (this.#taken?.until ?? Infinity)) this.#taken = undefined;
     const s = rejoin.situation(cx.now);
     const { action, wait } = decideOnCheck(s);
@@ -169,15 +172,17 @@ export class AcceptedLoss {
   }
 
   *#takeRequest(io: DiskIo, answer: (named: CopyName | undefined) => CopyName | string): DiskJob<CopyName | undefined> {
-    const { absentLogs, state, isNeeded } = this.#host.repair;
-    if (absentLogs !== undefined && isNeeded)
-      state.update({ haveLogsAppeared: (yield* attempt(haveLogsAppeared(io, absentLogs))) === true });
+    const { absentLogs, isNeeded } = this.#host.repair;
+    if (absentLogs !== undefined && isNeeded) {
+      const haveAppeared = (yield* attempt(haveLogsAppeared(io, absentLogs))) === true;
+      this.#host.recovery.update({ haveLogsAppeared: haveAppeared });
+    }
     const outcome = (): string => outcomeOf(this.#life.rejoin.situation(), this.#taken);
     return yield* takeLossRequest(io, answer, outcome, this.#unheard);
   }
 
-  #setCommand(cx: Context, command: OwnState["command"]): void {
-    this.#host.repair.state.update({ command });
+  #setCommand(cx: Context, command: LossCommand | undefined): void {
+    this.#host.recovery.update({ command });
     this.#life.election.announceReport(cx);
   }
 

@@ -49,7 +49,7 @@ export function readOwnData(
   joined: readonly number[],
   bugs: Bugs,
 ): OwnData {
-  const { identity, spans, isOther: isGivenUp, seededEpoch, hasServed, salvagedTo } = lineage;
+  const { identity, spans, isOther: isGivenUp, seededEpoch, salvagedTo } = lineage;
   const { accepted: acceptedEpoch, current: currentEpoch } = epochs;
   const { surviving } = repair;
   const history = decodeHistory({ currentEpoch, seededEpoch, lastZxid: tree.lastProcessedZxid, surviving });
@@ -78,6 +78,5 @@ export function readOwnData(
     joined,
     isGivenUp,
     openChoice,
-    hasServed,
   });
 }

@@ -46,7 +46,7 @@ export class PeerElectionHost implements ElectionHost {
     return this.#parts.bugs.voteIgnoresHistory ? 0 : this.#parts.epochs.current;
   }
   proxyVote(): Omit<Vote, "round"> | undefined {
-    return this.#parts.repair.state.value.proxyVote;
+    return this.#parts.recovery.memory.proxyVote;
   }
   report(): MemberReport {
     return reportOf(this.#life.rejoin.member);

@@ -306,7 +306,7 @@ export class PeerLifecycle {
 
   #replace(cx: Context, recovered: Recovered): void {
     this.recovered.replace(cx, recovered);
-    this.#parts.repair.state.update({ proxyVote: undefined });
+    this.#parts.recovery.update({ proxyVote: undefined });
     this.#isSnapshotDue = true;
     if (this.#parts.bugs.treeKeptAfterHalfSnap) this.#isSnapshotDue = false;
     this.#membership.onRecovered(cx, this.recovered.tree);
@@ -325,7 +325,7 @@ export class PeerLifecycle {
     else stats.observe(kind === "observing" ? "observer_sync_time" : "follower_sync_time", cx.now - stats.startedAt);
     tree.servedSince = packZxid(epoch, 0);
     this.recovered.onExact();
-    this.#parts.lineage.hasServed = true;
+    this.#parts.recovery.update({ hasServed: true });
     this.#parts.epochs.diskError = undefined;
     this.#membership.onServing(cx, epoch, tree);
     this.rejoin.forgetOthers();
@@ -452,7 +452,7 @@ export class PeerLifecycle {
   #memory(cx: Context): Memory | undefined {
     if (this.phase.kind !== "settling" || !this.#finishDiskWork(cx, this.phase)) return undefined;
     // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
-    if (this.#membership.isWriting || this.#parts.repair.state.value.step === "writing") return undefined;
+    if (this.#membership.isWriting || this.#parts.recovery.memory.step === "writing") return undefined;
     return memoryOf(this.#parts, this.recovered, this.rejoin.joined, this.phase);
   }
 

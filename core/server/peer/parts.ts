@@ -7,6 +7,7 @@ import type { InFlight } from "../../pipeline/request.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import { Epochs } from "../../storage/epochs.ts";
 import { Lineage } from "../../storage/lineage-file.ts";
+import { RecoveryCell } from "../../storage/recovery-events.ts";
 import { Restore } from "../../zab/restore.ts";
 import type { PortServer } from "../clients/port.ts";
 import { Contacts } from "../../quorum/contacts.ts";
@@ -20,8 +21,9 @@ export class PeerParts extends ServerParts {
   readonly ensemble: EnsembleConfig;
   readonly myId: number;
   readonly epochs: Epochs;
+  readonly recovery: RecoveryCell = new RecoveryCell();
   /** Records which leader wrote each range ("span") of zxids, to detect diverged histories. */
-  readonly lineage: Lineage = new Lineage();
+  readonly lineage: Lineage = new Lineage(this.recovery);
   readonly repair: Repair;
   readonly restore: Restore;
   readonly membership: Membership;
@@ -32,7 +34,7 @@ export class PeerParts extends ServerParts {
     super(config, bugs, prng, server, describe);
     this.ensemble = config.ensemble;
     this.myId = config.serverId;
-    this.repair = new Repair(this);
+    this.repair = new Repair(this, this.recovery);
     this.restore = new Restore(config);
     this.epochs = new Epochs(this.disk, config.description, bugs);
     this.membership = new Membership(config, this.disk, bugs);

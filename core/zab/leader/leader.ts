@@ -354,9 +354,9 @@ export class Leader implements Role, LearnerEvents {
     const { state, lineage, prng } = this.#host;
     const first = packZxid(this.#epoch, 0);
     const last = state.tree.lastProcessedZxid;
-    lineage.identity ??= drawIdentity(prng.fork("identity"), cx.wall, state.tree);
+    const identity = lineage.identity ?? drawIdentity(prng.fork("identity"), cx.wall, state.tree);
     // Nothing precedes a restored tree, which has a zxid of this epoch.
-    lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"));
+    lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"), identity);
   }
 
   /** Stores currentEpoch and the lineage, and then counts the leader's own ACK of NEWLEADER. */

@@ -46,8 +46,8 @@ export class OwnHistory {
     const last = state.tree.lastProcessedZxid;
     // An interrupted DIFF leaves txns of a later epoch than the current one.
     if (epoch >= Math.max(epochs.current, epochOf(last)) || zxid >= last || lineage.isOther) return undefined;
-    if (lineage.doubted?.epoch !== epoch) lineage.doubted = { epoch, since: now };
-    if (now - lineage.doubted.since > patience) return undefined;
+    const since = lineage.doubt(epoch, now);
+    if (now - since > patience) return undefined;
     return `the leader of epoch ${epoch} lacks ${formatZxid(last)}, and may have been replaced`;
   }
 

@@ -18,7 +18,7 @@ import { invariant } from "../../invariant.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
 import { PacketType, readSnapEndDigest } from "../../protocol/quorum-packets.ts";
 import { emptyTree } from "../../storage/empty-tree.ts";
-import type { SharedLineage } from "../../storage/lineage-file.ts";
+import type { SharedLineage } from "../../storage/recovery-state.ts";
 import { SnapshotStreamReader } from "../../storage/snapshot-stream.ts";
 import type { FuzzyEnd } from "../../storage/snapshot-writer.ts";
 import type { DataTree } from "../../tree/data-tree.ts";

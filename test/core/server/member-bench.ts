@@ -7,7 +7,7 @@ import * as wire from "../../../core/protocol/election-messages.ts";
 import * as zab from "../../../core/protocol/quorum-packets.ts";
 import { ACCEPT_LOSS_ANSWER, ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import { Peer } from "../../../core/server/exported/peer.ts";
-import { Lineage } from "../../../core/storage/lineage-file.ts";
+import { lineageWith } from "../../support/lineages.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { Inbox } from "../../support/inbox.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
@@ -61,7 +61,7 @@ export class MemberBench extends ServerBench {
     const client = new RawClient(this);
     for (const path of paths) client.created(path);
     const [{ spans }, disk] = [this.member.lineage, new MemoryDisk()];
-    runJob(disk, (io) => Object.assign(new Lineage(), { spans, identity: OURS }).write(io));
+    runJob(disk, (io) => lineageWith({ spans, identity: OURS }).write(io));
     for (const name of disk.names()) this.write(name, disk.read(name));
     return this.put("joinedMembers", "1 2 3");
   }

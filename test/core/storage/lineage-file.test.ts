@@ -3,6 +3,7 @@ import { StorageError } from "../../../core/storage/disk-runner.ts";
 import { Lineage } from "../../../core/storage/lineage-file.ts";
 import type { EventHost } from "../../support/disk-jobs.ts";
 import { runJob } from "../../support/disk-jobs.ts";
+import { lineageWith } from "../../support/lineages.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { diskOf, failing, filesOf } from "./disks.ts";
 
@@ -21,7 +22,7 @@ test.each([
 const OWN = { identity: { id: 7, beganEmpty: false, since: 9 }, spans: [{ from: 2 ** 32, after: 0, id: 5 }] };
 const NONE = { identity: undefined, spans: [], seededEpoch: undefined, isOther: false };
 const source = diskOf();
-runJob(source, (io) => Object.assign(new Lineage(), OWN, { isOther: true }).write(io));
+runJob(source, (io) => lineageWith({ ...OWN, isOther: true }).write(io));
 const STORED = { lineage: source.text("lineage")!, currentEpoch: "1" };
 
 function loaded(disk: EventHost, lastZxid = 0): Lineage {

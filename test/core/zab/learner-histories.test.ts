@@ -152,7 +152,7 @@ test("an observer that takes a SNAP of another history archives its files and ad
   asked(bench, 6).say(new History(6).fill(2, "/mine").snap(), newLeader(6));
   bench.run();
   betweenRoles(bench);
-  bench.lineage.isOther = true;
+  bench.recovery.store({ isOther: true });
   asked(bench, 2).say(new History(1).fill(3, "/theirs").snap(), newLeader(2));
   bench.run();
   bench.restart(true);

@@ -45,15 +45,15 @@ const snapOf = (history: History, zxid = history.last): Uint8Array[] => [
 ];
 const snapEnd = (zxid: Zxid, history?: History) => bytesOf((w) => writeSnapEnd(w, zxid, history?.tree.treeDigest));
 const writer = (id: number) => (bench: LearnerBench) =>
-  (bench.lineage.spans = [{ from: z("1:0"), after: z("0:0"), id }]);
+  bench.recovery.store({ spans: [{ from: z("1:0"), after: z("0:0"), id }] });
 const [same, other] = [writer(9), writer(8)];
 const oldFile = (bench: LearnerBench) => bench.write("log/version-2/damaged-1-log.1", new Uint8Array(1));
 const LOSS = encodeUtf8("span 100000000 0 9\nspan 3ea00000000 100000002 5\n");
 const DROPPED = encodeUtf8("span 100000000 0 9\nspan 200000000 100000001 5\n");
-const damage = (bench: LearnerBench) => bench.repair.state.update({ damage: "damaged" });
-const giveUp = (bench: LearnerBench) => Object.assign(bench.lineage, { isOther: true });
+const damage = (bench: LearnerBench) => bench.recovery.update({ damage: "damaged" });
+const giveUp = (bench: LearnerBench) => bench.recovery.store({ isOther: true });
 const acceptLoss = (bench: LearnerBench) =>
-  bench.repair.state.update({ proxyVote: { leader: 3, zxid: z("1:2"), peerEpoch: 1 } });
+  bench.recovery.update({ proxyVote: { leader: 3, zxid: z("1:2"), peerEpoch: 1 } });
 
 test.each<[string, string, string, { initialCounter?: number; after?: string; how?: "snap"; isApache?: true }]>([
   ["requests a snapshot at", "1:5", "2:2", {}],

@@ -4,6 +4,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { NO_BUGS } from "../../../core/mutants.ts";
 import { oldestNode } from "../../../core/tree/data-age.ts";
 import { OwnHistory } from "../../../core/zab/learner/own-history.ts";
+import { lineageWith } from "../../support/lineages.ts";
 import { show, z } from "./leader-bench.ts";
 import { History } from "./scripted-leader.ts";
 
@@ -24,7 +25,7 @@ function ownHistory(server: Server): OwnHistory {
   const tree = reached ? Object.assign(new History().tree, { lastProcessedZxid: -1 }) : treeOf(server);
   return new OwnHistory({
     epochs: { current: epoch },
-    lineage: { spans, hasServed, isOther },
+    lineage: Object.defineProperty(lineageWith({ spans, isOther }), "hasServed", { value: hasServed }),
     state: { tree, bugs: NO_BUGS, config: { digestEnabled: digests } },
     repair: { remains: reached ? { reached: z(reached), oldestNode: oldestNode(treeOf(server)) } : undefined },
     isOfOtherEnsemble: ({ id }: { id: number }) => id !== (isForeign ? 2 : 1),

@@ -24,6 +24,7 @@ import { runJob } from "../../support/disk-jobs.ts";
 import { Database } from "../../../core/server/database.ts";
 import { Epochs } from "../../../core/storage/epochs.ts";
 import { Lineage } from "../../../core/storage/lineage-file.ts";
+import { RecoveryCell } from "../../../core/storage/recovery-events.ts";
 import type { Recovered } from "../../../core/storage/recovery.ts";
 import type { TxnLog } from "../../../core/storage/txn-log.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
@@ -57,7 +58,8 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   repair!: Repair;
   restore!: Restore;
   epochs!: Epochs;
-  lineage = new Lineage();
+  recovery = new RecoveryCell();
+  lineage!: Lineage;
   /** Why the role took its history for another than the leader's. */
   otherHistory: string | undefined;
   state!: ServerState;
@@ -104,8 +106,13 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   boot(): void {
     this.disk = new DiskRunner();
     this.epochs = new Epochs(this.disk);
+    this.recovery = new RecoveryCell(this.recovery.stored);
+    this.lineage = new Lineage(this.recovery);
     this.restore = new Restore(this.config);
-    this.repair = new Repair({ config: this.config, bugs: NO_BUGS, stats: this.#stats, disk: this.disk });
+    this.repair = new Repair(
+      { config: this.config, bugs: NO_BUGS, stats: this.#stats, disk: this.disk },
+      this.recovery,
+    );
     const result = runJob(this, (io) => this.epochs.load(io, this.repair.recover(io, this.view)));
     if (result === "unfinished" || result instanceof Error)
       throw new Error(`this server does not start: ${String(result)}`);
@@ -171,7 +178,8 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     this.synced.push(request);
   }
   serve(): void {
-    this.serving = this.lineage.hasServed = true;
+    this.serving = true;
+    this.recovery.update({ hasServed: true });
     this.note("serves");
   }
   leave(cx: Context, reason: string): void {

@@ -53,7 +53,7 @@ test.each([
   ],
   ["F6 .*decimal", flipping("acceptedEpoch", 0)],
   ["F6 .*its checksum", flipping("lineage", -2)],
-  ["F6 .*lineage lacks", around(Lineage, "begin", (begin, _, last, from, prng) => begin(last, from + 1, prng))],
+  ["F6 .*lineage lacks", around(Lineage, "begin", (begin, _, last, from, ...rest) => begin(last, from + 1, ...rest))],
   ["F6 .*different lineage", around(Lineage, "adopt", (adopt, _, theirs) => adopt({ ...theirs, identity: undefined }))],
   ["F6 .*never adopted", around(JoinedMembers, "load", (load, _, io) => load(io, [2], false))],
   ["F6 .*other members", flipping("dynamic\\.1000000[1-9]", 0)],

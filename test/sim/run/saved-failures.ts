@@ -169,7 +169,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // An observer with an interrupted DIFF of a later epoch waits before it follows a replaced leader.
   "replaced-leader": {
-    bug: patch("H6", "core/zab/learner/own-history.js", "now - lineage.doubted.since > patience", "true"),
+    bug: patch("H6", "core/zab/learner/own-history.js", "now - since > patience", "true"),
   },
   // A voter of only the proposed configuration sends the operator to a voter that the others know.
   "accept-loss-on-a-proposed-voter": {

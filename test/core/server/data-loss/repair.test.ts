@@ -1,7 +1,7 @@
 /** A member with damaged files: what it takes them for, what it tells a leader, and how its repair ends. */
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../../core/base/zxid.ts";
-import { Lineage } from "../../../../core/storage/lineage-file.ts";
+import { lineageWith } from "../../../support/lineages.ts";
 import { REPAIR_REQUESTED } from "../../../../core/storage/repair-files.ts";
 import { DiskFile } from "../../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../../support/disk-jobs.ts";
@@ -72,7 +72,7 @@ function damagedWith(parts: string[], unreadable: RegExp, missing: RegExp) {
   const bench = withDamage();
   const lineage = Object.fromEntries(parts.map((part) => [part, bench.member.lineage[part]]));
   const disk = new MemoryDisk();
-  runJob(disk, (io) => Object.assign(new Lineage(), lineage).write(io));
+  runJob(disk, (io) => lineageWith(lineage).write(io));
   bench.write(LINEAGE, disk.read(LINEAGE));
   for (const name of named(bench, unreadable)) bench.write(name, bytesOf("unreadable".repeat(9)));
   for (const name of named(bench, missing)) bench.delete(name);

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { PeerRoleHost } from "../../../../core/server/peer/role-host.ts";
 import { PeerElectionHost } from "../../../../core/server/peer/election-host.ts";
-import { Lineage } from "../../../../core/storage/lineage-file.ts";
+import { RecoveryCell } from "../../../../core/storage/recovery-events.ts";
 import { PROCEDURES } from "../../../../scenarios/procedures.ts";
 import { crashAt } from "../../../../sim/faults/records.ts";
 import type { Scenario } from "../../../../sim/index.ts";
@@ -280,10 +280,9 @@ test("the choice of a backup of a later epoch holds if its member crashes as it 
 test("old volumes without an identity can be chosen beside a backup of a later epoch", () => {
   onTestFinished(() => void vi.restoreAllMocks());
   // As after a migration from Apache, whose data has no lineage.
-  around(Lineage, "load", function* (load, lineage, ...args) {
-    yield* load(...args);
-    lineage.identity = undefined;
-  })();
+  around(RecoveryCell, "store", (store, _, stored) =>
+    store("seededEpoch" in stored && "spans" in stored ? { ...stored, identity: undefined } : stored),
+  )();
   const steps: ProcedureStep[] = [...SEEDED_WAITS, { op: "awaitLeader", servers: ALL, acceptLoss: true }];
   // With this seed, the operator chooses the old volumes.
   const lines = logOf(scenario({ seed: 0, procedure: { kind: "test", steps } }));
