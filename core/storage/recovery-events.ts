@@ -2,8 +2,45 @@
  * Every change of a member's recovery state (recovery-state.ts). The server and the enumeration of its tests both go
  * through {@link stateAfter}. An event has no effects: its caller writes the files and begins the elections.
  */
-import type { MemoryState, RecoveryState, StoredState } from "./recovery-state.ts";
+import type { Hold, MemoryState, OpenChoice, RecoveryState, StoredState } from "./recovery-state.ts";
 import { INTACT, NOTHING_STORED } from "./recovery-state.ts";
+
+export type RecoveryEvent =
+  /** It abstains from now on, and sets its files aside at the next synchronization. */
+  | { readonly does: "giveUp"; readonly evidence: string }
+  /** It waits for an operator to choose between two histories. Without a `choice` the wait ends. */
+  | { readonly does: "awaitChoice"; readonly choice: OpenChoice | undefined }
+  /** It abstains until a leader has repaired it, because another member shows that it may have had other data. */
+  | { readonly does: "needRepair"; readonly damage: string; readonly isSeeded: boolean }
+  | { readonly does: "hold"; readonly hold: Hold | undefined }
+  | { readonly does: "dropConfig" }
+  /** The members wait for its missing logs. */
+  | { readonly does: "awaitLogs" }
+  /** It begins to accept an epoch for the best copy. */
+  | { readonly does: "goOnFrom" }
+  | { readonly does: "withdrawVote" };
+
+export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
+  switch (event.does) {
+    case "giveUp":
+      return changed(state, { memory: { damage: state.memory.damage ?? event.evidence, step: "unnoted" } });
+    case "awaitChoice":
+      return changed(state, { memory: event.choice && { step: "unnoted" } });
+    case "needRepair":
+      // Seeded data is intact, so no loss is recorded: the next start would treat it as damaged.
+      return changed(state, { memory: { damage: event.damage, step: event.isSeeded ? "asking" : "unnoted" } });
+    case "hold":
+      return changed(state, { memory: { hold: event.hold } });
+    case "dropConfig":
+      return changed(state, { memory: { hasDroppedConfig: true } });
+    case "awaitLogs":
+      return changed(state, { memory: { step: "writing" } });
+    case "goOnFrom":
+      return changed(state, { memory: { proxyVote: undefined, step: "writing" } });
+    case "withdrawVote":
+      return changed(state, { memory: { proxyVote: undefined } });
+  }
+}
 
 /** The one variable that holds a member's {@link RecoveryState}. */
 export class RecoveryCell {
@@ -21,6 +58,10 @@ export class RecoveryCell {
     return this.#state.memory;
   }
 
+  apply(event: RecoveryEvent): void {
+    this.#state = stateAfter(this.#state, event);
+  }
+
   update(memory: Partial<MemoryState>): void {
     this.#state = changed(this.#state, { memory });
   }
@@ -31,8 +72,8 @@ export class RecoveryCell {
 }
 
 interface Change {
-  readonly stored?: Partial<StoredState>;
-  readonly memory?: Partial<MemoryState>;
+  readonly stored?: Partial<StoredState> | undefined;
+  readonly memory?: Partial<MemoryState> | undefined;
 }
 
 function changed(state: RecoveryState, { stored, memory }: Change): RecoveryState {

@@ -4,7 +4,8 @@ import { packZxid as z } from "../../../../core/base/zxid.ts";
 import { refusesLeaderOf } from "../../../../core/server/data-loss/own-report.ts";
 import { screen } from "../../../../core/server/data-loss/screening.ts";
 import { Situation } from "../../../../core/server/data-loss/situation.ts";
-import { decideOnCheck, decideOnMessage, stateAfter } from "../../../../core/server/data-loss/table.ts";
+import { decideOnCheck, decideOnMessage } from "../../../../core/server/data-loss/table.ts";
+import { stateAfter } from "../../../../core/storage/recovery-events.ts";
 import { AHEAD, damaged, EMPTIED, intact, LAST, leading, NEW, NO_DATA, OURS } from "../member-bench.ts";
 import {
   SPANS,
@@ -234,7 +235,8 @@ test.each([
 ])("a listed member with %s records a loss, unless it has seeded data", (_, own, step) => {
   const s = situation(own, [intact(LAST, { ensemble: { ...OURS, since: 0 } })]);
   const damage = expect.stringContaining(step === "asking" ? "has been replaced" : "is lost");
-  expect(stateAfter(s.member.state, decideOnMessage(s, lastMessage(s)).action)).toMatchObject({ step, damage });
+  const { action } = decideOnMessage(s, lastMessage(s));
+  expect(stateAfter({ memory: s.member.state }, action).memory).toMatchObject({ step, damage });
 });
 
 const UNLISTED = { joined: [] };
