@@ -23,7 +23,10 @@ export type RecoveryEvent =
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
     case "giveUp":
-      return changed(state, { memory: { damage: state.memory.damage ?? event.evidence, step: "unnoted" } });
+      return changed(state, {
+        stored: { isOther: true, openChoice: undefined },
+        memory: { damage: state.memory.damage ?? event.evidence, step: "unnoted" },
+      });
     case "awaitChoice":
       return changed(state, { memory: event.choice && { step: "unnoted" } });
     case "needRepair":
