@@ -28,7 +28,7 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
         memory: { damage: state.memory.damage ?? event.evidence, step: "unnoted" },
       });
     case "awaitChoice":
-      return changed(state, { memory: event.choice && { step: "unnoted" } });
+      return changed(state, { stored: { openChoice: event.choice }, memory: event.choice && { step: "unnoted" } });
     case "needRepair":
       // Seeded data is intact, so no loss is recorded: the next start would treat it as damaged.
       return changed(state, { memory: { damage: event.damage, step: event.isSeeded ? "asking" : "unnoted" } });
