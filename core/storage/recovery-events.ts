@@ -37,7 +37,7 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     case "dropConfig":
       return changed(state, { memory: { hasDroppedConfig: true } });
     case "awaitLogs":
-      return changed(state, { memory: { step: "writing" } });
+      return changed(state, { stored: { areLogsAwaited: true }, memory: { step: "writing" } });
     case "goOnFrom":
       return changed(state, { memory: { proxyVote: undefined, step: "writing" } });
     case "withdrawVote":
