@@ -217,7 +217,7 @@ export class Lineage implements SharedLineage {
       io.cx.facts.log("warn", "ignoring an unusable lineage file", { file: LINEAGE_FILE });
       return false;
     }
-    this.#recovery.store(parseStored(text));
+    this.#recovery.apply({ does: "readLineage", stored: parseStored(text) });
     this.#written = this.#text;
     return true;
   }

@@ -18,7 +18,8 @@ export type RecoveryEvent =
   | { readonly does: "awaitLogs" }
   /** It begins to accept an epoch for the best copy. */
   | { readonly does: "goOnFrom" }
-  | { readonly does: "withdrawVote" };
+  | { readonly does: "withdrawVote" }
+  | { readonly does: "readLineage"; readonly stored: StoredState };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -42,6 +43,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { proxyVote: undefined, step: "writing" } });
     case "withdrawVote":
       return changed(state, { memory: { proxyVote: undefined } });
+    case "readLineage":
+      return { ...state, stored: event.stored };
   }
 }
 

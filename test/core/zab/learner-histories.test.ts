@@ -5,6 +5,7 @@ import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { recover } from "../../../core/storage/recovery.ts";
 import { runJob } from "../../support/disk-jobs.ts";
+import { changeStored } from "../../support/lineages.ts";
 import { LearnerBench } from "./learner-bench.ts";
 import { asked, betweenRoles, inDiff, introduced, withHistory } from "./learner-scenes.ts";
 import { History, diff, leaderInfo, newLeader, pair, trunc, upToDate } from "./scripted-leader.ts";
@@ -152,7 +153,7 @@ test("an observer that takes a SNAP of another history archives its files and ad
   asked(bench, 6).say(new History(6).fill(2, "/mine").snap(), newLeader(6));
   bench.run();
   betweenRoles(bench);
-  bench.recovery.store({ isOther: true });
+  changeStored(bench.recovery, { isOther: true });
   asked(bench, 2).say(new History(1).fill(3, "/theirs").snap(), newLeader(2));
   bench.run();
   bench.restart(true);

@@ -9,6 +9,7 @@ import { PacketType, readLearnerInfo, writeSnapEnd } from "../../../core/protoco
 import { Continuity } from "../../../core/zab/learner/continuity.ts";
 import { LeaderLink, Pause } from "../../../core/zab/learner/leader-link.ts";
 import { configFrom } from "../election/members.ts";
+import { changeStored } from "../../support/lineages.ts";
 import { failSyncs } from "./failing-file.ts";
 import { show, TICK, z } from "./leader-bench.ts";
 import type { BenchOptions } from "./learner-bench.ts";
@@ -45,13 +46,13 @@ const snapOf = (history: History, zxid = history.last): Uint8Array[] => [
 ];
 const snapEnd = (zxid: Zxid, history?: History) => bytesOf((w) => writeSnapEnd(w, zxid, history?.tree.treeDigest));
 const writer = (id: number) => (bench: LearnerBench) =>
-  bench.recovery.store({ spans: [{ from: z("1:0"), after: z("0:0"), id }] });
+  changeStored(bench.recovery, { spans: [{ from: z("1:0"), after: z("0:0"), id }] });
 const [same, other] = [writer(9), writer(8)];
 const oldFile = (bench: LearnerBench) => bench.write("log/version-2/damaged-1-log.1", new Uint8Array(1));
 const LOSS = encodeUtf8("span 100000000 0 9\nspan 3ea00000000 100000002 5\n");
 const DROPPED = encodeUtf8("span 100000000 0 9\nspan 200000000 100000001 5\n");
 const damage = (bench: LearnerBench) => bench.recovery.update({ damage: "damaged" });
-const giveUp = (bench: LearnerBench) => bench.recovery.store({ isOther: true });
+const giveUp = (bench: LearnerBench) => changeStored(bench.recovery, { isOther: true });
 const acceptLoss = (bench: LearnerBench) =>
   bench.recovery.update({ proxyVote: { leader: 3, zxid: z("1:2"), peerEpoch: 1 } });
 

@@ -280,8 +280,8 @@ test("the choice of a backup of a later epoch holds if its member crashes as it 
 test("old volumes without an identity can be chosen beside a backup of a later epoch", () => {
   onTestFinished(() => void vi.restoreAllMocks());
   // As after a migration from Apache, whose data has no lineage.
-  around(RecoveryCell, "store", (store, _, stored) =>
-    store("seededEpoch" in stored && "spans" in stored ? { ...stored, identity: undefined } : stored),
+  around(RecoveryCell, "apply", (apply, _, event) =>
+    apply(event.does === "readLineage" ? { ...event, stored: { ...event.stored, identity: undefined } } : event),
   )();
   const steps: ProcedureStep[] = [...SEEDED_WAITS, { op: "awaitLeader", servers: ALL, acceptLoss: true }];
   // With this seed, the operator chooses the old volumes.
