@@ -19,7 +19,9 @@ export type RecoveryEvent =
   /** It begins to accept an epoch for the best copy. */
   | { readonly does: "goOnFrom" }
   | { readonly does: "withdrawVote" }
-  | { readonly does: "readLineage"; readonly stored: StoredState };
+  | { readonly does: "readLineage"; readonly stored: StoredState }
+  /** The start cannot load the history. */
+  | { readonly does: "findDamage"; readonly damage: string };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -45,6 +47,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { proxyVote: undefined } });
     case "readLineage":
       return { ...state, stored: event.stored };
+    case "findDamage":
+      return changed(state, { memory: { damage: event.damage } });
   }
 }
 

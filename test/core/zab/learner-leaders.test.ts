@@ -51,7 +51,7 @@ const [same, other] = [writer(9), writer(8)];
 const oldFile = (bench: LearnerBench) => bench.write("log/version-2/damaged-1-log.1", new Uint8Array(1));
 const LOSS = encodeUtf8("span 100000000 0 9\nspan 3ea00000000 100000002 5\n");
 const DROPPED = encodeUtf8("span 100000000 0 9\nspan 200000000 100000001 5\n");
-const damage = (bench: LearnerBench) => bench.recovery.update({ damage: "damaged" });
+const damage = (bench: LearnerBench) => bench.recovery.apply({ does: "findDamage", damage: "damaged" });
 const giveUp = (bench: LearnerBench) => changeStored(bench.recovery, { isOther: true });
 const acceptLoss = (bench: LearnerBench) =>
   bench.recovery.update({ proxyVote: { leader: 3, zxid: z("1:2"), peerEpoch: 1 } });
