@@ -143,7 +143,7 @@ export class Lineage implements SharedLineage {
 
   /** The spans no longer describe the history, and the file may be gone. */
   reset(): void {
-    this.#recovery.store({ spans: [], isOther: false, openChoice: undefined });
+    this.#recovery.apply({ does: "forgetSpans" });
     this.#written = undefined;
   }
 

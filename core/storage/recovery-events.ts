@@ -21,7 +21,9 @@ export type RecoveryEvent =
   | { readonly does: "withdrawVote" }
   | { readonly does: "readLineage"; readonly stored: StoredState }
   /** The start cannot load the history. */
-  | { readonly does: "findDamage"; readonly damage: string };
+  | { readonly does: "findDamage"; readonly damage: string }
+  /** The spans no longer describe the history. */
+  | { readonly does: "forgetSpans" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -49,8 +51,13 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return { ...state, stored: event.stored };
     case "findDamage":
       return changed(state, { memory: { damage: event.damage } });
+    case "forgetSpans":
+      return changed(state, { stored: WITHOUT_SPANS });
   }
 }
+
+/** The marks on a history end with its spans. */
+const WITHOUT_SPANS: Partial<StoredState> = { spans: [], isOther: false, openChoice: undefined };
 
 /** The one variable that holds a member's {@link RecoveryState}. */
 export class RecoveryCell {
