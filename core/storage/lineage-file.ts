@@ -90,9 +90,7 @@ export class Lineage implements SharedLineage {
     const files = entriesOf(yield* io.must(listing));
     // If data was copied in, an existing lineage file describes the previous data.
     if (!hasEpochFiles(files) && (hasFile || lastZxid > 0)) {
-      this.reset();
-      const seededEpoch = lastZxid > 0 ? epochOf(lastZxid) : undefined;
-      this.#recovery.store({ identity: undefined, loss: undefined, salvagedTo: undefined, seededEpoch });
+      this.#recovery.apply({ does: "findNoEpochs", seededEpoch: lastZxid > 0 ? epochOf(lastZxid) : undefined });
       yield* this.write(io);
     }
     // A salvage removes currentEpoch first, and writes it last.

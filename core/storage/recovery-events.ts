@@ -23,7 +23,9 @@ export type RecoveryEvent =
   /** The start cannot load the history. */
   | { readonly does: "findDamage"; readonly damage: string }
   /** The spans no longer describe the history. */
-  | { readonly does: "forgetSpans" };
+  | { readonly does: "forgetSpans" }
+  /** The start finds no epoch files. `seededEpoch` is that of the data beside them, if there is any. */
+  | { readonly does: "findNoEpochs"; readonly seededEpoch: number | undefined };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -53,6 +55,10 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { damage: event.damage } });
     case "forgetSpans":
       return changed(state, { stored: WITHOUT_SPANS });
+    case "findNoEpochs": {
+      const unknown = { identity: undefined, loss: undefined, salvagedTo: undefined };
+      return changed(state, { stored: { ...WITHOUT_SPANS, ...unknown, seededEpoch: event.seededEpoch } });
+    }
   }
 }
 
