@@ -25,7 +25,15 @@ export type RecoveryEvent =
   /** The spans no longer describe the history. */
   | { readonly does: "forgetSpans" }
   /** The start finds no epoch files. `seededEpoch` is that of the data beside them, if there is any. */
-  | { readonly does: "findNoEpochs"; readonly seededEpoch: number | undefined };
+  | { readonly does: "findNoEpochs"; readonly seededEpoch: number | undefined }
+  /** The files are read. `isAlone`: the configuration has no other member that could lead. */
+  | {
+      readonly does: "start";
+      readonly isAlone: boolean;
+      readonly startedEmpty: boolean;
+      readonly hasAdopted: boolean;
+      readonly hold: Hold | undefined;
+    };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -58,6 +66,16 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     case "findNoEpochs": {
       const unknown = { identity: undefined, loss: undefined, salvagedTo: undefined };
       return changed(state, { stored: { ...WITHOUT_SPANS, ...unknown, seededEpoch: event.seededEpoch } });
+    }
+    case "start": {
+      const { isAlone, startedEmpty, hasAdopted, hold } = event;
+      const isGivenUp = state.stored.isOther && !isAlone;
+      const damage = state.memory.damage ?? (isGivenUp ? "an earlier run found that" : undefined);
+      const lacksPromises = damage !== undefined && !hasAdopted;
+      return changed(state, {
+        stored: isAlone ? { isOther: false, openChoice: undefined } : undefined,
+        memory: { damage, startedEmpty, hold, step: lacksPromises ? "asking" : "ready" },
+      });
     }
   }
 }
