@@ -33,7 +33,8 @@ export type RecoveryEvent =
       readonly startedEmpty: boolean;
       readonly hasAdopted: boolean;
       readonly hold: Hold | undefined;
-    };
+    }
+  | { readonly does: "hearUnattendedPeer" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -77,6 +78,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
         memory: { damage, startedEmpty, hold, step: lacksPromises ? "asking" : "ready" },
       });
     }
+    case "hearUnattendedPeer":
+      return changed(state, { memory: { hasUnattendedPeer: true } });
   }
 }
 
