@@ -34,7 +34,9 @@ export type RecoveryEvent =
       readonly hasAdopted: boolean;
       readonly hold: Hold | undefined;
     }
-  | { readonly does: "hearUnattendedPeer" };
+  | { readonly does: "hearUnattendedPeer" }
+  /** It writes the record of a change, or acceptedEpoch. */
+  | { readonly does: "beginWrite" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -80,6 +82,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     }
     case "hearUnattendedPeer":
       return changed(state, { memory: { hasUnattendedPeer: true } });
+    case "beginWrite":
+      return changed(state, { memory: { step: "writing" } });
   }
 }
 
