@@ -36,7 +36,9 @@ export type RecoveryEvent =
     }
   | { readonly does: "hearUnattendedPeer" }
   /** It writes the record of a change, or acceptedEpoch. */
-  | { readonly does: "beginWrite" };
+  | { readonly does: "beginWrite" }
+  /** It waits for more voters to report their acceptedEpoch. */
+  | { readonly does: "askForPromises" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -84,6 +86,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { hasUnattendedPeer: true } });
     case "beginWrite":
       return changed(state, { memory: { step: "writing" } });
+    case "askForPromises":
+      return changed(state, { memory: { step: "asking" } });
   }
 }
 
