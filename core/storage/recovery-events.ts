@@ -38,7 +38,8 @@ export type RecoveryEvent =
   /** It writes the record of a change, or acceptedEpoch. */
   | { readonly does: "beginWrite" }
   /** It waits for more voters to report their acceptedEpoch. */
-  | { readonly does: "askForPromises" };
+  | { readonly does: "askForPromises" }
+  | { readonly does: "becomeReady" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -88,6 +89,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { step: "writing" } });
     case "askForPromises":
       return changed(state, { memory: { step: "asking" } });
+    case "becomeReady":
+      return changed(state, { memory: { step: "ready" } });
   }
 }
 
