@@ -39,7 +39,9 @@ export type RecoveryEvent =
   | { readonly does: "beginWrite" }
   /** It waits for more voters to report their acceptedEpoch. */
   | { readonly does: "askForPromises" }
-  | { readonly does: "becomeReady" };
+  | { readonly does: "becomeReady" }
+  /** It has looked for the logs that its start did not find. */
+  | { readonly does: "checkLogs"; readonly haveAppeared: boolean };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -91,6 +93,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { step: "asking" } });
     case "becomeReady":
       return changed(state, { memory: { step: "ready" } });
+    case "checkLogs":
+      return changed(state, { memory: { haveLogsAppeared: event.haveAppeared } });
   }
 }
 

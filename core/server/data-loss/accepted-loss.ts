@@ -175,7 +175,7 @@ export class AcceptedLoss {
     const { absentLogs, isNeeded } = this.#host.repair;
     if (absentLogs !== undefined && isNeeded) {
       const haveAppeared = (yield* attempt(haveLogsAppeared(io, absentLogs))) === true;
-      this.#host.recovery.update({ haveLogsAppeared: haveAppeared });
+      this.#host.recovery.apply({ does: "checkLogs", haveAppeared });
     }
     const outcome = (): string => outcomeOf(this.#life.rejoin.situation(), this.#taken);
     return yield* takeLossRequest(io, answer, outcome, this.#unheard);
