@@ -182,7 +182,7 @@ export class AcceptedLoss {
   }
 
   #setCommand(cx: Context, command: LossCommand | undefined): void {
-    this.#host.recovery.update({ command });
+    this.#host.recovery.apply({ does: "setCommand", command });
     this.#life.election.announceReport(cx);
   }
 
