@@ -2,7 +2,15 @@
  * Every change of a member's recovery state (recovery-state.ts). The server and the enumeration of its tests both go
  * through {@link stateAfter}. An event has no effects: its caller writes the files and begins the elections.
  */
-import type { Hold, LossCommand, MemoryState, OpenChoice, RecoveryState, StoredState } from "./recovery-state.ts";
+import type {
+  Hold,
+  LossCommand,
+  MemoryState,
+  OpenChoice,
+  ProxyVote,
+  RecoveryState,
+  StoredState,
+} from "./recovery-state.ts";
 import { INTACT, NOTHING_STORED } from "./recovery-state.ts";
 
 export type RecoveryEvent =
@@ -43,7 +51,8 @@ export type RecoveryEvent =
   /** It has looked for the logs that its start did not find. */
   | { readonly does: "checkLogs"; readonly haveAppeared: boolean }
   /** It takes the operator's command. Without a `command`, the last one has expired. */
-  | { readonly does: "setCommand"; readonly command: LossCommand | undefined };
+  | { readonly does: "setCommand"; readonly command: LossCommand | undefined }
+  | { readonly does: "castProxyVote"; readonly vote: ProxyVote };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -99,6 +108,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { haveLogsAppeared: event.haveAppeared } });
     case "setCommand":
       return changed(state, { memory: { command: event.command } });
+    case "castProxyVote":
+      return changed(state, { memory: { proxyVote: event.vote } });
   }
 }
 

@@ -54,7 +54,7 @@ const DROPPED = encodeUtf8("span 100000000 0 9\nspan 200000000 100000001 5\n");
 const damage = (bench: LearnerBench) => bench.recovery.apply({ does: "findDamage", damage: "damaged" });
 const giveUp = (bench: LearnerBench) => changeStored(bench.recovery, { isOther: true });
 const acceptLoss = (bench: LearnerBench) =>
-  bench.recovery.update({ proxyVote: { leader: 3, zxid: z("1:2"), peerEpoch: 1 } });
+  bench.recovery.apply({ does: "castProxyVote", vote: { leader: 3, zxid: z("1:2"), peerEpoch: 1 } });
 
 test.each<[string, string, string, { initialCounter?: number; after?: string; how?: "snap"; isApache?: true }]>([
   ["requests a snapshot at", "1:5", "2:2", {}],

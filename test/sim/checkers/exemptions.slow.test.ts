@@ -35,7 +35,7 @@ test("R1: a damaged member counts towards a quorum because its previous process 
   const plant = around(PeerLifecycle, "takeRole", (takeRole, life, cx, vote) => {
     const { myId, repair } = life.hosts.role;
     if (repair.countsAsEmpty) votes.set(myId, life.rejoin.member.state.proxyVote);
-    else if (repair.isNeeded) life.rejoin.recovery.update({ proxyVote: votes.get(myId) });
+    else if (repair.isNeeded) life.rejoin.act(cx, { does: "castProxyVote", vote: votes.get(myId) });
     takeRole(cx, vote);
   });
   expect(violationWith(plant, given)).toMatchObject({ invariant: "R1", subjects: { server: "server2" } });
