@@ -2,6 +2,7 @@
  * Every change of a member's recovery state (recovery-state.ts). The server and the enumeration of its tests both go
  * through {@link stateAfter}. An event has no effects: its caller writes the files and begins the elections.
  */
+import type { Zxid } from "../base/zxid.ts";
 import type {
   Hold,
   LossCommand,
@@ -52,7 +53,9 @@ export type RecoveryEvent =
   | { readonly does: "checkLogs"; readonly haveAppeared: boolean }
   /** It takes the operator's command. Without a `command`, the last one has expired. */
   | { readonly does: "setCommand"; readonly command: LossCommand | undefined }
-  | { readonly does: "castProxyVote"; readonly vote: ProxyVote };
+  | { readonly does: "castProxyVote"; readonly vote: ProxyVote }
+  /** It gives up its txns after `readable`. */
+  | { readonly does: "beginSalvage"; readonly readable: Zxid };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -110,6 +113,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { command: event.command } });
     case "castProxyVote":
       return changed(state, { memory: { proxyVote: event.vote } });
+    case "beginSalvage":
+      return changed(state, { stored: { salvagedTo: event.readable } });
   }
 }
 
