@@ -103,7 +103,7 @@ export class Lineage implements SharedLineage {
    */
   *onSalvaged(io: DiskIo, { lastZxid, fuzzyUntil = lastZxid }: Extent): DiskJob {
     if (fuzzyUntil <= lastZxid || this.spans.length === 0) return;
-    this.#recovery.store({ spans: [] });
+    this.#recovery.apply({ does: "keepLostEffects" });
     yield* this.write(io);
   }
 

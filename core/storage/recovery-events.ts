@@ -55,7 +55,9 @@ export type RecoveryEvent =
   | { readonly does: "setCommand"; readonly command: LossCommand | undefined }
   | { readonly does: "castProxyVote"; readonly vote: ProxyVote }
   /** It gives up its txns after `readable`. */
-  | { readonly does: "beginSalvage"; readonly readable: Zxid };
+  | { readonly does: "beginSalvage"; readonly readable: Zxid }
+  /** Its salvaged tree has effects of txns that were given up, so it shares no span with another member. */
+  | { readonly does: "keepLostEffects" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -115,6 +117,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { proxyVote: event.vote } });
     case "beginSalvage":
       return changed(state, { stored: { salvagedTo: event.readable } });
+    case "keepLostEffects":
+      return changed(state, { stored: { spans: [] } });
   }
 }
 
