@@ -160,10 +160,7 @@ export class Lineage implements SharedLineage {
 
   /** The operator has accepted a loss of data: this server votes with its history up to `last`. */
   *resume(io: DiskIo, last: Zxid): DiskJob {
-    // With nothing left, its ensemble begins anew.
-    if (last <= 0) this.#recovery.store({ identity: undefined, spans: [] });
-    this.#endRecovery();
-    this.#recovery.store({ isOther: false, salvagedTo: Math.max(last, 0) as Zxid });
+    this.#recovery.apply({ does: "resume", last });
     yield* this.write(io);
   }
 

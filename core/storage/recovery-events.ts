@@ -57,7 +57,9 @@ export type RecoveryEvent =
   /** It gives up its txns after `readable`. */
   | { readonly does: "beginSalvage"; readonly readable: Zxid }
   /** Its salvaged tree has effects of txns that were given up, so it shares no span with another member. */
-  | { readonly does: "keepLostEffects" };
+  | { readonly does: "keepLostEffects" }
+  /** After an accepted loss, it votes with its history up to `last`. */
+  | { readonly does: "resume"; readonly last: Zxid };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -119,11 +121,25 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { stored: { salvagedTo: event.readable } });
     case "keepLostEffects":
       return changed(state, { stored: { spans: [] } });
+    case "resume": {
+      // With nothing left, its ensemble begins anew.
+      const origin = event.last <= 0 ? { identity: undefined, spans: [] } : {};
+      const salvagedTo = Math.max(event.last, 0) as Zxid;
+      return changed(withoutWaits(state), { stored: { ...origin, isOther: false, salvagedTo } });
+    }
   }
 }
 
 /** The marks on a history end with its spans. */
 const WITHOUT_SPANS: Partial<StoredState> = { spans: [], isOther: false, openChoice: undefined };
+
+/** The member has a history to go on with. */
+function withoutWaits(state: RecoveryState): RecoveryState {
+  return changed(state, {
+    stored: { seededEpoch: undefined, openChoice: undefined, salvagedTo: undefined, areLogsAwaited: false },
+    memory: { electedLoss: undefined },
+  });
+}
 
 /** The one variable that holds a member's {@link RecoveryState}. */
 export class RecoveryCell {
