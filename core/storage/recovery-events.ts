@@ -59,7 +59,8 @@ export type RecoveryEvent =
   /** Its salvaged tree has effects of txns that were given up, so it shares no span with another member. */
   | { readonly does: "keepLostEffects" }
   /** After an accepted loss, it votes with its history up to `last`. */
-  | { readonly does: "resume"; readonly last: Zxid };
+  | { readonly does: "resume"; readonly last: Zxid }
+  | { readonly does: "finishSalvage" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -127,6 +128,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       const salvagedTo = Math.max(event.last, 0) as Zxid;
       return changed(withoutWaits(state), { stored: { ...origin, isOther: false, salvagedTo } });
     }
+    case "finishSalvage":
+      return changed(state, { memory: { damage: undefined } });
   }
 }
 
