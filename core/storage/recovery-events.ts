@@ -3,6 +3,7 @@
  * through {@link stateAfter}. An event has no effects: its caller writes the files and begins the elections.
  */
 import type { Zxid } from "../base/zxid.ts";
+import type { LossRecord } from "./loss-record.ts";
 import type {
   Hold,
   LossCommand,
@@ -60,7 +61,9 @@ export type RecoveryEvent =
   | { readonly does: "keepLostEffects" }
   /** After an accepted loss, it votes with its history up to `last`. */
   | { readonly does: "resume"; readonly last: Zxid }
-  | { readonly does: "finishSalvage" };
+  | { readonly does: "finishSalvage" }
+  /** An election has ended. `loss` is set if only an accepted loss has made that possible. */
+  | { readonly does: "elect"; readonly loss: LossRecord | undefined };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -130,6 +133,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     }
     case "finishSalvage":
       return changed(state, { memory: { damage: undefined } });
+    case "elect":
+      return changed(state, { memory: { electedLoss: event.loss } });
   }
 }
 

@@ -98,7 +98,7 @@ export class AcceptedLoss {
   onElected(cx: Context, vote: Vote): void {
     const loss = { time: Math.max(0, Math.floor(cx.wall)), zxid: vote.zxid };
     const isByLoss = isElectedByLoss(this.#life.rejoin.situation(), vote);
-    this.#host.recovery.update({ electedLoss: isByLoss ? loss : undefined });
+    this.#host.recovery.apply({ does: "elect", loss: isByLoss ? loss : undefined });
   }
 
   onServing(cx: Context): void {
