@@ -154,7 +154,7 @@ export class Lineage implements SharedLineage {
 
   /** A leader of the earlier `epoch` lacks txns of this history. Returns since when it has. */
   doubt(epoch: number, now: Millis): Millis {
-    if (this.#recovery.memory.doubted?.epoch !== epoch) this.#recovery.update({ doubted: { epoch, since: now } });
+    this.#recovery.apply({ does: "doubtLeader", epoch, now });
     return this.#recovery.memory.doubted?.since ?? now;
   }
 

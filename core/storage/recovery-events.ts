@@ -2,6 +2,7 @@
  * Every change of a member's recovery state (recovery-state.ts). The server and the enumeration of its tests both go
  * through {@link stateAfter}. An event has no effects: its caller writes the files and begins the elections.
  */
+import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { LossRecord } from "./loss-record.ts";
 import type {
@@ -63,7 +64,9 @@ export type RecoveryEvent =
   | { readonly does: "resume"; readonly last: Zxid }
   | { readonly does: "finishSalvage" }
   /** An election has ended. `loss` is set if only an accepted loss has made that possible. */
-  | { readonly does: "elect"; readonly loss: LossRecord | undefined };
+  | { readonly does: "elect"; readonly loss: LossRecord | undefined }
+  /** A leader of the earlier `epoch` lacks txns of its history. */
+  | { readonly does: "doubtLeader"; readonly epoch: number; readonly now: Millis };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -135,6 +138,9 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { damage: undefined } });
     case "elect":
       return changed(state, { memory: { electedLoss: event.loss } });
+    case "doubtLeader":
+      if (state.memory.doubted?.epoch === event.epoch) return state;
+      return changed(state, { memory: { doubted: { epoch: event.epoch, since: event.now } } });
   }
 }
 
