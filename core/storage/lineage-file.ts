@@ -17,7 +17,7 @@ import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { Identity } from "./identity.ts";
 import { formatIdentity, parseIdentity, restoredIdentity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
-import { formatSpans, lastTxnAt, parseSpans, withSpan } from "./lineage.ts";
+import { formatSpans, lastTxnAt, parseSpans } from "./lineage.ts";
 import { entriesOf } from "./listing.ts";
 import type { LossRecord } from "./loss-record.ts";
 import { formatLoss, lossUnder, parseLoss } from "./loss-record.ts";
@@ -133,10 +133,7 @@ export class Lineage implements SharedLineage {
   /** Begins a span: this server writes the txns from `from` on. */
   begin(last: Zxid, from: Zxid, prng: Prng, identity: Identity | undefined = this.identity): void {
     invariant(from > last, "a span begins after the history that it continues");
-    const id = 1 + prng.below(0xffff_ffff);
-    this.#recovery.store({ identity, spans: withSpan(this.spans, Math.max(last, 0) as Zxid, from, id) });
-    this.#recovery.store({ loss: this.#ownLoss });
-    this.#endRecovery();
+    this.#recovery.apply({ does: "lead", last, from, id: 1 + prng.below(0xffff_ffff), identity });
   }
 
   /** The spans no longer describe the history, and the file may be gone. */

@@ -4,6 +4,8 @@
  */
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
+import type { Identity } from "./identity.ts";
+import { lastTxnAt, withSpan } from "./lineage.ts";
 import type { LossRecord } from "./loss-record.ts";
 import type {
   Hold,
@@ -66,7 +68,15 @@ export type RecoveryEvent =
   /** An election has ended. `loss` is set if only an accepted loss has made that possible. */
   | { readonly does: "elect"; readonly loss: LossRecord | undefined }
   /** A leader of the earlier `epoch` lacks txns of its history. */
-  | { readonly does: "doubtLeader"; readonly epoch: number; readonly now: Millis };
+  | { readonly does: "doubtLeader"; readonly epoch: number; readonly now: Millis }
+  /** Its history ends with `last`, and it writes the txns from `from` on, as the span `id`. */
+  | {
+      readonly does: "lead";
+      readonly last: Zxid;
+      readonly from: Zxid;
+      readonly id: number;
+      readonly identity: Identity | undefined;
+    };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -141,6 +151,10 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     case "doubtLeader":
       if (state.memory.doubted?.epoch === event.epoch) return state;
       return changed(state, { memory: { doubted: { epoch: event.epoch, since: event.now } } });
+    case "lead": {
+      const spans = withSpan(state.stored.spans, Math.max(event.last, 0) as Zxid, event.from, event.id);
+      return changed(withoutWaits(state), { stored: { spans, identity: event.identity, loss: ownLoss(state, spans) } });
+    }
   }
 }
 
@@ -153,6 +167,13 @@ function withoutWaits(state: RecoveryState): RecoveryState {
     stored: { seededEpoch: undefined, openChoice: undefined, salvagedTo: undefined, areLogsAwaited: false },
     memory: { electedLoss: undefined },
   });
+}
+
+function ownLoss(
+  { stored, memory: { electedLoss } }: RecoveryState,
+  spans: StoredState["spans"],
+): LossRecord | undefined {
+  return electedLoss === undefined ? stored.loss : { ...electedLoss, zxid: lastTxnAt(spans, electedLoss.zxid) };
 }
 
 /** The one variable that holds a member's {@link RecoveryState}. */
