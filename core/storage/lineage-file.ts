@@ -17,10 +17,10 @@ import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { Identity } from "./identity.ts";
 import { formatIdentity, parseIdentity, restoredIdentity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
-import { formatSpans, lastTxnAt, parseSpans } from "./lineage.ts";
+import { formatSpans, parseSpans } from "./lineage.ts";
 import { entriesOf } from "./listing.ts";
 import type { LossRecord } from "./loss-record.ts";
-import { formatLoss, lossUnder, parseLoss } from "./loss-record.ts";
+import { formatLoss, parseLoss } from "./loss-record.ts";
 import { RecoveryCell } from "./recovery-events.ts";
 import type { OpenChoice, SharedLineage, StoredState } from "./recovery-state.ts";
 import { NOTHING_STORED } from "./recovery-state.ts";
@@ -163,25 +163,8 @@ export class Lineage implements SharedLineage {
 
   /** This server follows a leader with this lineage, or with none. Returns whether the file has to be written. */
   adopt(theirs: SharedLineage | undefined): boolean {
-    this.#recovery.store({ spans: theirs?.spans ?? this.spans, identity: theirs?.identity });
-    this.#recovery.store({ loss: lossUnder(theirs, this.#ownLoss) });
-    this.#endRecovery();
+    this.#recovery.apply({ does: "follow", theirs });
     return !this.isStored;
-  }
-
-  get #ownLoss(): LossRecord | undefined {
-    const { electedLoss } = this.#recovery.memory;
-    return electedLoss === undefined ? this.loss : { ...electedLoss, zxid: lastTxnAt(this.spans, electedLoss.zxid) };
-  }
-
-  #endRecovery(): void {
-    this.#recovery.store({
-      seededEpoch: undefined,
-      openChoice: undefined,
-      salvagedTo: undefined,
-      areLogsAwaited: false,
-    });
-    this.#recovery.update({ electedLoss: undefined });
   }
 
   get isStored(): boolean {

@@ -7,6 +7,7 @@ import type { Zxid } from "../base/zxid.ts";
 import type { Identity } from "./identity.ts";
 import { lastTxnAt, withSpan } from "./lineage.ts";
 import type { LossRecord } from "./loss-record.ts";
+import { lossUnder } from "./loss-record.ts";
 import type {
   Hold,
   LossCommand,
@@ -14,6 +15,7 @@ import type {
   OpenChoice,
   ProxyVote,
   RecoveryState,
+  SharedLineage,
   StoredState,
 } from "./recovery-state.ts";
 import { INTACT, NOTHING_STORED } from "./recovery-state.ts";
@@ -76,7 +78,9 @@ export type RecoveryEvent =
       readonly from: Zxid;
       readonly id: number;
       readonly identity: Identity | undefined;
-    };
+    }
+  /** It takes the history of a leader with this lineage, or with none. */
+  | { readonly does: "follow"; readonly theirs: SharedLineage | undefined };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -154,6 +158,12 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     case "lead": {
       const spans = withSpan(state.stored.spans, Math.max(event.last, 0) as Zxid, event.from, event.id);
       return changed(withoutWaits(state), { stored: { spans, identity: event.identity, loss: ownLoss(state, spans) } });
+    }
+    case "follow": {
+      const { theirs } = event;
+      const spans = theirs?.spans ?? state.stored.spans;
+      const loss = lossUnder(theirs, ownLoss(state, spans));
+      return changed(withoutWaits(state), { stored: { spans, identity: theirs?.identity, loss } });
     }
   }
 }
