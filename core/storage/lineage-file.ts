@@ -119,7 +119,7 @@ export class Lineage implements SharedLineage {
     const lineage = new Lineage();
     if (!(yield* lineage.#read(io))) return;
     lineage.begin(last, nextZxid(last), prng);
-    lineage.#recovery.store({ isOther: false });
+    lineage.#recovery.apply({ does: "runStandalone" });
     // A full disk does not stop a standalone server.
     if ((yield* attempt(lineage.write(io))) instanceof StorageError) yield* io.remove([LINEAGE_FILE]);
   }

@@ -80,7 +80,9 @@ export type RecoveryEvent =
       readonly identity: Identity | undefined;
     }
   /** It takes the history of a leader with this lineage, or with none. */
-  | { readonly does: "follow"; readonly theirs: SharedLineage | undefined };
+  | { readonly does: "follow"; readonly theirs: SharedLineage | undefined }
+  /** A standalone server uses a member's directory. */
+  | { readonly does: "runStandalone" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -165,6 +167,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       const loss = lossUnder(theirs, ownLoss(state, spans));
       return changed(withoutWaits(state), { stored: { spans, identity: theirs?.identity, loss } });
     }
+    case "runStandalone":
+      return changed(state, { stored: { isOther: false } });
   }
 }
 
