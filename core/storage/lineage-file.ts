@@ -145,8 +145,8 @@ export class Lineage implements SharedLineage {
   /** An online restore has replaced the history by `tree`. */
   onRestored(tree: DataTree): void {
     const identity = this.identity && restoredIdentity(this.identity, tree);
-    this.reset();
-    this.#recovery.store({ identity });
+    this.#recovery.apply({ does: "restore", identity });
+    this.#written = undefined;
   }
 
   /** A leader of the earlier `epoch` lacks txns of this history. Returns since when it has. */

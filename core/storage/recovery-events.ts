@@ -82,7 +82,9 @@ export type RecoveryEvent =
   /** It takes the history of a leader with this lineage, or with none. */
   | { readonly does: "follow"; readonly theirs: SharedLineage | undefined }
   /** A standalone server uses a member's directory. */
-  | { readonly does: "runStandalone" };
+  | { readonly does: "runStandalone" }
+  /** An online restore has replaced its history. */
+  | { readonly does: "restore"; readonly identity: Identity | undefined };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -169,6 +171,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     }
     case "runStandalone":
       return changed(state, { stored: { isOther: false } });
+    case "restore":
+      return changed(state, { stored: { ...WITHOUT_SPANS, identity: event.identity } });
   }
 }
 
