@@ -84,7 +84,9 @@ export type RecoveryEvent =
   /** A standalone server uses a member's directory. */
   | { readonly does: "runStandalone" }
   /** An online restore has replaced its history. */
-  | { readonly does: "restore"; readonly identity: Identity | undefined };
+  | { readonly does: "restore"; readonly identity: Identity | undefined }
+  /** It has another tree: from a leader, from a salvage, or an empty one. */
+  | { readonly does: "replaceTree" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -173,6 +175,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { stored: { isOther: false } });
     case "restore":
       return changed(state, { stored: { ...WITHOUT_SPANS, identity: event.identity } });
+    case "replaceTree":
+      return changed(state, { memory: { proxyVote: undefined } });
   }
 }
 

@@ -306,7 +306,7 @@ export class PeerLifecycle {
 
   #replace(cx: Context, recovered: Recovered): void {
     this.recovered.replace(cx, recovered);
-    this.#parts.recovery.update({ proxyVote: undefined });
+    this.#parts.recovery.apply({ does: "replaceTree" });
     this.#isSnapshotDue = true;
     if (this.#parts.bugs.treeKeptAfterHalfSnap) this.#isSnapshotDue = false;
     this.#membership.onRecovered(cx, this.recovered.tree);
