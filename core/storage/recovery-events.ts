@@ -86,7 +86,9 @@ export type RecoveryEvent =
   /** An online restore has replaced its history. */
   | { readonly does: "restore"; readonly identity: Identity | undefined }
   /** It has another tree: from a leader, from a salvage, or an empty one. */
-  | { readonly does: "replaceTree" };
+  | { readonly does: "replaceTree" }
+  /** It has a leader's history on disk. */
+  | { readonly does: "removeRepairNote" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -177,6 +179,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { stored: { ...WITHOUT_SPANS, identity: event.identity } });
     case "replaceTree":
       return changed(state, { memory: { proxyVote: undefined } });
+    case "removeRepairNote":
+      return changed(state, { memory: { step: "finishing" } });
   }
 }
 
