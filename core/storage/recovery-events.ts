@@ -88,7 +88,8 @@ export type RecoveryEvent =
   /** It has another tree: from a leader, from a salvage, or an empty one. */
   | { readonly does: "replaceTree" }
   /** It has a leader's history on disk. */
-  | { readonly does: "removeRepairNote" };
+  | { readonly does: "removeRepairNote" }
+  | { readonly does: "finishRepair" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -181,6 +182,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { proxyVote: undefined } });
     case "removeRepairNote":
       return changed(state, { memory: { step: "finishing" } });
+    case "finishRepair":
+      return changed(state, { memory: { step: "ready", damage: undefined } });
   }
 }
 
