@@ -89,7 +89,8 @@ export type RecoveryEvent =
   | { readonly does: "replaceTree" }
   /** It has a leader's history on disk. */
   | { readonly does: "removeRepairNote" }
-  | { readonly does: "finishRepair" };
+  | { readonly does: "finishRepair" }
+  | { readonly does: "serve" };
 
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
@@ -184,6 +185,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { step: "finishing" } });
     case "finishRepair":
       return changed(state, { memory: { step: "ready", damage: undefined } });
+    case "serve":
+      return changed(state, { memory: { hasServed: true, command: undefined, hasDroppedConfig: false } });
   }
 }
 
@@ -223,14 +226,6 @@ export class RecoveryCell {
 
   apply(event: RecoveryEvent): void {
     this.#state = stateAfter(this.#state, event);
-  }
-
-  update(memory: Partial<MemoryState>): void {
-    this.#state = changed(this.#state, { memory });
-  }
-
-  store(stored: Partial<StoredState>): void {
-    this.#state = changed(this.#state, { stored });
   }
 }
 

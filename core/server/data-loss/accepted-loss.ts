@@ -105,7 +105,6 @@ export class AcceptedLoss {
     logLoss(cx, this.#host.lineage.loss, this.#knownLoss);
     this.checkAt =
       this.#taken !== undefined || this.#life.rejoin.situation().contestedCopies.length > 0 ? cx.now : Infinity;
-    this.#host.recovery.update({ command: undefined, hasDroppedConfig: false });
     this.#refusal = undefined;
     this.#logged = { reason: "", at: -Infinity };
   }

@@ -325,7 +325,7 @@ export class PeerLifecycle {
     else stats.observe(kind === "observing" ? "observer_sync_time" : "follower_sync_time", cx.now - stats.startedAt);
     tree.servedSince = packZxid(epoch, 0);
     this.recovered.onExact();
-    this.#parts.recovery.update({ hasServed: true });
+    this.#parts.recovery.apply({ does: "serve" });
     this.#parts.epochs.diskError = undefined;
     this.#membership.onServing(cx, epoch, tree);
     this.rejoin.forgetOthers();

@@ -179,7 +179,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   }
   serve(): void {
     this.serving = true;
-    this.recovery.update({ hasServed: true });
+    this.recovery.apply({ does: "serve" });
     this.note("serves");
   }
   leave(cx: Context, reason: string): void {
