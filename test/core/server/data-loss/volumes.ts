@@ -10,7 +10,7 @@ const SPANS = [
   { from: z(3, 0), after: EARLY.zxid, id: 0x13 },
 ];
 
-const EMPTY = { accepted: 0, current: 0, last: 0, writes: [], spans: [], joined: [], isGivenUp: false };
+const EMPTY = { accepted: 0, current: 0, last: 0, writes: [], spans: [], joined: [] };
 const OWN = { ...EMPTY, identity: { id: 0xa, beganEmpty: true, since: 1000 }, joined: [1, 2, 3] };
 const CURRENT = { ...OWN, accepted: 3, current: 3, last: LATE.zxid, writes: [EARLY, LATE], spans: SPANS };
 const OLDER = { ...OWN, accepted: 1, current: 1, last: EARLY.zxid, writes: [EARLY], spans: SPANS.slice(0, 1) };
@@ -42,7 +42,7 @@ export const VOLUMES = {
     last: -1,
     surviving: EARLY.zxid,
     writes: [EARLY],
-    missingLogs: { reached: LATE.zxid, areAwaited: false },
+    logsReached: LATE.zxid,
   },
   unreadable: { ...CURRENT, damage: "no snapshot", last: -1, surviving: 0, writes: [] },
   "seeded older": seeded(OLDER),
