@@ -78,7 +78,7 @@ export type Step = "unnoted" | "writing" | "asking" | "ready" | "finishing";
 
 /**
  * Why an empty voter does not vote:
- * - `members`: it has `recoverFromBestCopy`, and has not heard from every member yet;
+ * - `members`: it has `emptyStartNeedsAllVoters` or `recoverFromBestCopy`, and has not heard from every member yet;
  * - `observers`: only observers are known to have data.
  */
 export type Hold = "members" | "observers";

@@ -47,8 +47,11 @@ export interface RoleRepair {
   readonly countsAsEmpty: boolean;
   /** Of the damaged history that the start found, if that may hold txns. */
   readonly remains: Remains | undefined;
-  /** This member, or one that it has heard, has `recoverFromBestCopy`. */
-  readonly isUnattended?: boolean;
+  /**
+   * The marks show how far the log went when a voter left, in case the logs are missing at the next start. That is so with
+   * `emptyStartNeedsAllVoters`, and if this member or one that it has heard has `recoverFromBestCopy`.
+   */
+  readonly marksLogEnds?: boolean;
   /** The last DIFF or TRUNC was of no use. The next synchronization has to be a SNAP. */
   needsSnapshot: boolean;
   /** Ends the repair. Call it once the leader's history up to NEWLEADER, and its epoch, are durable. */

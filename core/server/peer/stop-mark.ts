@@ -1,6 +1,6 @@
 /**
- * With `recoverFromBestCopy`, a voter marks the end of its log when it stops. If it then starts without its logs, the
- * members can tell whether another copy has as much (data-loss/missing-logs.ts).
+ * A voter can mark the end of its log when it stops (`marksLogEnds`). If it then starts without its logs, the members
+ * can tell whether another copy has as much (data-loss/missing-logs.ts).
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -43,6 +43,6 @@ export class StopMark {
   get #isWanted(): boolean {
     const { config, lineage, repair, view } = this.#parts;
     const hasOwnLog = lineage.hasServed && !repair.isNeeded && view.isVoter(view.myId);
-    return hasOwnLog && repair.isUnattended && config.forceSync !== false;
+    return hasOwnLog && repair.marksLogEnds && config.forceSync !== false;
   }
 }

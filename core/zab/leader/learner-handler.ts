@@ -173,7 +173,7 @@ export class Learners {
     this.#stopCatchUp(link);
     // If this server later starts without its logs, the mark keeps that voter's copy from passing for the best one.
     const wasVoting = !link.observer && (link.state === "forwarding" || link.state === "synced");
-    if (wasVoting && this.#host.repair.isUnattended === true) this.#host.log.markNext();
+    if (wasVoting && this.#host.repair.marksLogEnds === true) this.#host.log.markNext();
     // An observer's ACK of NEWLEADER counts too, if a pending configuration gives it a vote.
     if (link.id >= 0 && link.state !== "closed") this.#leader.onLeft(link.id);
   }

@@ -3,6 +3,7 @@
  * includes a voter whose disk lists it as joined. After such a loss, only the checks of that voter's own disk are
  * suspended. A voter stops being empty when it writes a currentEpoch (`adopted`).
  */
+import type { EnsembleConfig } from "../../../core/config.ts";
 import { decodeUtf8 } from "../../../core/jute/utf8.ts";
 import { JOINED_MEMBERS } from "../../../core/server/joined-members.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
@@ -22,11 +23,10 @@ export class Wipes {
   readonly #diskOf: (host: string) => Disk;
   /** Voters that have adopted no epoch since they lost their disks. */
   readonly #empty = new Set<string>();
-  readonly #asksAll: boolean;
+  readonly #settings: Partial<EnsembleConfig>;
 
-  /** `asksAll`: with `recoverFromBestCopy`, an empty voter waits for all voters, or for one with a history. */
-  constructor(electorate: Electorate, diskOf: (host: string) => Disk, asksAll: boolean = false) {
-    this.#asksAll = asksAll;
+  constructor(electorate: Electorate, diskOf: (host: string) => Disk, settings: Partial<EnsembleConfig> = {}) {
+    this.#settings = settings;
     this.#electorate = electorate;
     this.#diskOf = diskOf;
   }
@@ -43,9 +43,18 @@ export class Wipes {
   check(): void {
     for (const host of this.#empty) {
       const unaware = this.#electorate.voters.filter((voter) => !joinedOn(this.#diskOf(voter)).includes(host));
-      const areEmpty = unaware.every((voter) => this.#empty.has(voter));
-      if (this.#asksAll && areEmpty && unaware.length < this.#electorate.voters.length) continue;
+      if (this.#waitsForWitness(unaware)) continue;
       this.isUndetectable ||= this.#electorate.isQuorum(new Set([host, ...unaware]));
     }
+  }
+
+  /** Whether an empty voter abstains until it hears a voter that lists it, although only `unaware` voters run. */
+  #waitsForWitness(unaware: readonly string[]): boolean {
+    const { recoverFromBestCopy, emptyStartNeedsAllVoters } = this.#settings;
+    if (unaware.length === this.#electorate.voters.length) return false;
+    const withHistory = unaware.filter((voter) => !this.#empty.has(voter));
+    // Only a voter that leads or follows ends the wait, and that takes a quorum.
+    if (emptyStartNeedsAllVoters === true) return !this.#electorate.isQuorum(new Set(withHistory));
+    return recoverFromBestCopy === true && withHistory.length === 0;
   }
 }

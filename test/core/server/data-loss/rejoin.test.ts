@@ -29,6 +29,10 @@ const led = (more = {}) => [
   intact(AHEAD, { state: leading, ...more }),
 ];
 
+const NEEDS_ALL = { emptyStartNeedsAllVoters: true };
+const RECOVERS = { recoverFromBestCopy: true };
+const OUTDATED = intact(LAST, { joined: [2, 3] });
+
 const sessionsOnly = () => new MemberBench().withData([]).boot();
 
 test.each([
@@ -57,8 +61,33 @@ test.each([
     [{ ...NEW, joined: [3] }],
     -1,
   ],
+  ["some new members, with emptyStartNeedsAllVoters", "1 2 3", NEEDS_ALL, [NEW], -1],
+  ["all new members, with emptyStartNeedsAllVoters", "1 2 3", NEEDS_ALL, [NEW, NEW], 0],
+  ["all voters but no observer, with emptyStartNeedsAllVoters", "1 2 3 4o", NEEDS_ALL, [NEW, NEW], -1],
+  ["a voter that has been down since before it joined, with recoverFromBestCopy", "1 2 3", RECOVERS, [OUTDATED], 0],
+  ["that voter, with emptyStartNeedsAllVoters", "1 2 3", NEEDS_ALL, [OUTDATED], -1],
+  ["that voter, with both settings", "1 2 3", { ...NEEDS_ALL, ...RECOVERS }, [OUTDATED], -1],
+  ["all voters, of which none lists it, with emptyStartNeedsAllVoters", "1 2 3", NEEDS_ALL, [OUTDATED, OUTDATED], 0],
 ])("an empty member votes only while no data can have been lost: beside %s", (_, ids, settings, others, zxid) => {
   expect(emptied(ids, settings).meet(...others).says).toMatchObject({ zxid, lacksHistory: zxid < 0 });
+});
+
+test.each([
+  ["leads", { state: leading }],
+  ["follows", { state: following, leader: 3 }],
+])("with emptyStartNeedsAllVoters, a new voter stops waiting for the rest when one voter %s", (_, role) => {
+  const bench = emptied("1 2 3 4 5", NEEDS_ALL).meet(OUTDATED);
+  expect(bench.says.lacksHistory).toBe(true);
+  expect(bench.meet({ ...OUTDATED, ...role }).says.lacksHistory).toBe(false);
+});
+
+test.each([
+  ["emptyStartNeedsAllVoters", NEEDS_ALL, 0],
+  ["recoverFromBestCopy", RECOVERS, 2],
+])("only recoverFromBestCopy makes two emptied voters vote for the last copy: %s", (_, settings, leader) => {
+  const bench = emptied("1 2 3", settings).meet(intact(LAST), EMPTIED);
+  bench.pass(3000);
+  expect(bench.votesFor).toBe(leader);
 });
 
 test("with recoverFromBestCopy, an empty start waits for an observer only for twice initLimit", () => {
