@@ -26,6 +26,7 @@ import type { Proposal, Role, RoleHost } from "../../zab/role.ts";
 import { QUORUM_LOST } from "../../zab/role.ts";
 import { AcceptedLoss } from "../data-loss/accepted-loss.ts";
 import { giveUpIfEmptied } from "../data-loss/emptied.ts";
+import { mayServeReadOnly } from "../data-loss/own-state.ts";
 import { Database } from "../database.ts";
 import { deadSessions } from "../dead-sessions.ts";
 import { EarlyLearners } from "../early-learners.ts";
@@ -220,7 +221,7 @@ export class PeerLifecycle {
   serveReadOnly(cx: Context): void {
     invariant(this.phase.kind === "looking", "read-only mode begins during an election");
     this.phase.readOnlyAt = Infinity;
-    if (this.#parts.repair.isNeeded) return;
+    if (!mayServeReadOnly(this.rejoin.member)) return;
     this.#parts.stats.begin(cx.now);
     const { state, reads } = this.#newRoleState(cx);
     this.#enter({ kind: "read-only", since: this.phase.since });

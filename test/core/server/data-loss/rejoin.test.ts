@@ -90,6 +90,20 @@ test.each([
   expect(bench.votesFor).toBe(leader);
 });
 
+test.each([
+  ["default settings", {}, {}, true],
+  ["emptyStartNeedsAllVoters", NEEDS_ALL, {}, false],
+  ["recoverFromBestCopy", RECOVERS, {}, false],
+  ["db.autocreate=false", {}, { dbAutocreate: false }, false],
+])(
+  "an empty member serves its empty tree in read-only mode only with default settings: %s",
+  (_, more, settings, serves) => {
+    const bench = emptied("1 2 3", more, { ...settings, readOnlyModeEnabled: true });
+    bench.pass(3000);
+    expect(bench.member.monitor.status().mode === "read-only").toBe(serves);
+  },
+);
+
 test("with recoverFromBestCopy, an empty start waits for an observer only for twice initLimit", () => {
   const bench = emptied("1 2 3 4o", { recoverFromBestCopy: true }).meet(NEW, NEW);
   expect(bench.says.zxid).toBe(-1);
