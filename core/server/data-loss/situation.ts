@@ -85,6 +85,9 @@ export class Situation implements WaitFacts {
   get haveLogsAppeared(): boolean {
     return this.member.data.missingLogs !== undefined && this.member.state.haveLogsAppeared;
   }
+  get lacksDatabase(): boolean {
+    return !this.member.data.isLoaded && !this.needsRepair;
+  }
   get lacksPromises(): boolean {
     return this.member.state.step === "asking";
   }

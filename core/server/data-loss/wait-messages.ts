@@ -1,6 +1,7 @@
 /**
  * Words each wait of waits.ts, with the command that helps, for the log, `vivarium status` and the web page. Any member
  * may have the only copy of the data, so no command here chooses between two histories, or gives up data that may be absent.
+ * A server cannot tell lost data from a missing mount, so the first advice for a member without its data is to check that.
  */
 import { cite } from "../../base/manual.ts";
 import { shellQuote } from "../../base/printable.ts";
@@ -37,7 +38,6 @@ export const GO_ON_FROM = "To continue from";
 export const MAY_BE_AHEAD = "which may have later writes";
 const START = "vivarium serve zoo.cfg";
 const SEED = `follow ${cite("offlineRestore")} with its files`;
-const NO_DATA = "No voter that is present has any data";
 const WITH_LATER_WRITES = "with writes that the other voters have never had";
 const COMPARE =
   'This server may have the only copy of data that the others have lost: compare them first, with "vivarium data verify". ' +
@@ -74,9 +74,10 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
     ],
     START,
   ],
-  lostEpochs: (facts) => [
+  lostEpochs: (facts, directories) => [
     [
       `this server has lost its epochs, and has no answer from ${servers(absentVoters(facts))}`,
+      ...describeMounts(facts, directories),
       "Run the command on each absent voter, or wait for twice initLimit",
     ],
     START,
@@ -88,10 +89,11 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
     ],
     START,
   ],
-  noQuorum: (facts) => [
+  noQuorum: (facts, directories) => [
     [
       `no answer from ${servers(absentVoters(facts))}`,
       "The remaining voters are not a quorum",
+      ...describeMounts(facts, directories),
       "Run the command on each absent voter that has its data",
       "Then start those whose data is gone, one at a time and only until there is a quorum, each with empty directories and its own myid",
     ],
@@ -100,7 +102,8 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
   pendingConfig: (facts, directories) =>
     accepting(facts, directories, [
       `no answer from ${servers(absentVoters(facts))}, so the configuration proposed at ${formatZxid(facts.view.lastSeen.version)} has no quorum`,
-      "Start them if you can",
+      ...describeMounts(facts, directories),
+      "Start the absent voters if you can",
       "Only if they are gone for good, the command drops that configuration, and any write that only they have",
     ]),
   seededAhead(facts, directories) {
@@ -116,7 +119,7 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
   },
   chosenAbsent(facts, directories) {
     const command = voterCommand(facts, directories, copyFlag(bestVoter(facts)!));
-    return [[...describeLoss(facts), `Only if that data is gone, run "${command}" on a voter`], START];
+    return [[...describeLoss(facts, directories), `Only if that data is gone, run "${command}" on a voter`], START];
   },
   logsMissing(facts, directories) {
     const ids = idsOf(copiesAwaitingLogs(facts.view, facts.voterCopies));
@@ -125,10 +128,10 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
       `the transaction logs are missing on ${servers(ids)}`,
       ids.includes(facts.view.myId)
         ? `Check that ${dataLogDir} is mounted`
-        : 'Run "vivarium status" there to see the directory',
+        : 'Check that their directory is mounted, which "vivarium status" names there',
       "If a server has run without its mount before, its logs may lie under the mount point",
       "To keep every write, first stop each such server, bring its logs back, and start it",
-      `Until then, ${describeLoss(facts).join(". ")}`,
+      `Until then, ${describeLoss(facts, directories, ids).join(". ")}`,
     ];
     const best = bestVoter(facts);
     if (best === undefined || best.zxid === 0) return [[...reason, describeEmptyStart(facts, directories)], START];
@@ -140,24 +143,59 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
   },
   bestCopy: (facts, directories) =>
     accepting(facts, directories, [
-      ...describeLoss(facts),
+      ...describeLoss(facts, directories),
       `The best copy is that of server ${bestVoter(facts)!.id}, up to ${formatZxid(bestVoter(facts)!.zxid)}`,
       "The command continues from it, and gives up any later write",
     ]),
   unreadable(facts, directories) {
     const kept = dataCommand(directories, "kept");
     const reason = [
-      ...describeLoss(facts),
+      ...describeLoss(facts, directories),
       `The data of ${servers(unreadableMembers(facts))} cannot be loaded, but its logs and kept files may hold writes: "vivarium data print" and "${kept}" show them there`,
       `If you have a backup, ${SEED}`,
       describeEmptyStart(facts, directories),
     ];
     return [reason, absentMembers(facts.view, facts).length === 0 ? kept : START];
   },
-  noDataYet: (facts, directories) => [[...describeLoss(facts), NO_DATA, describeEmptyStart(facts, directories)], START],
-  noData: (facts, directories) =>
-    accepting(facts, directories, [...describeLoss(facts), NO_DATA, "The command starts an empty ensemble"]),
+  noDataYet: (facts, directories) => describeNoData(facts, directories, "No voter that is present has any data"),
+  noData: (facts, directories) => describeNoData(facts, directories, WAITS.noData.says),
 };
+
+/** The command only starts a server. Each way to begin empty has its condition in the reason. */
+function describeNoData(facts: WaitFacts, directories: Directories, finding: string): Advice {
+  const reason = [...describeLoss(facts, directories), finding, ...describeFirstStart(facts)];
+  return [[...reason, describeEmptyStart(facts, directories)], START];
+}
+
+/** Nothing if a member shows that the ensemble has had data. */
+function describeFirstStart(facts: WaitFacts): string[] {
+  const areAllNew = idsOf([...facts.voterCopies, ...facts.observerCopies]).every((id) => facts.newMembers.includes(id));
+  if (!areAllNew) return [];
+  if (facts.lacksDatabase)
+    return [
+      'Only if this ensemble never had data, create the empty file "initialize" in the dataDir of every voter, and then start or restart every voter',
+    ];
+  return absentVoters(facts).length > 0 ? ["If this ensemble never had data, start every voter"] : [];
+}
+
+/** For the running members whose data may only lack a mount. The reason has other advice for the `explained` ones. */
+function describeMounts(facts: WaitFacts, directories: Directories, explained: readonly number[] = []): string[] {
+  const { view, voterCopies, observerCopies, newMembers } = facts;
+  const lacksData = ({ id, isIntact, isGivenUp, isSeeded }: Copy): boolean =>
+    newMembers.includes(id) || (!isIntact && !isGivenUp && !isSeeded);
+  const own = observerCopies.filter(({ id }) => id === view.myId);
+  const copies = [...voterCopies, ...own].filter((copy) => lacksData(copy) && !explained.includes(copy.id));
+  if (copies.length === 0) return [];
+  const { dataDir, dataLogDir = dataDir } = directories;
+  const paths = [...new Set([dataDir, dataLogDir])].join(" and ");
+  const here = idsOf(copies).includes(view.myId) ? `, here at ${paths}` : "";
+  const withoutLogs = idsOf(copies.filter(({ missingLogs }) => missingLogs !== undefined));
+  return [
+    `First check that the volumes of ${servers(idsOf(copies))} are mounted${here}`,
+    ...(withoutLogs.length === 0 ? [] : [`No transaction log is found on ${servers(withoutLogs)}`]),
+    "If a mount is missing, stop that server, mount the volume, and start the server again",
+  ];
+}
 
 function describeEnsembles(facts: WaitFacts, directories: Directories): Advice {
   const { view, voterCopies, observerCopies, contestedCopies } = facts;
@@ -227,7 +265,7 @@ function describeCopy(copy: IdentifiedCopy, other: IdentifiedCopy): string {
 }
 
 /** How the reason of every wait for lost data begins. */
-function describeLoss(facts: WaitFacts): string[] {
+function describeLoss(facts: WaitFacts, directories: Directories, explained: readonly number[] = []): string[] {
   const abstaining = facts.voterCopies.filter(({ isIntact }) => !isIntact);
   const givenUp = idsOf(abstaining.filter(({ isGivenUp }) => isGivenUp));
   const withoutData = idsOf(abstaining.filter(({ isGivenUp }) => !isGivenUp));
@@ -241,7 +279,7 @@ function describeLoss(facts: WaitFacts): string[] {
   // Beside a seeded voter that no longer answers, intact voters abstain too.
   const lines =
     facts.seededVoterAhead === undefined
-      ? [causes.join("; "), "The remaining voters are not a quorum"]
+      ? [causes.join("; "), "The remaining voters are not a quorum", ...describeMounts(facts, directories, explained)]
       : [`server ${facts.seededVoterAhead} was given data ${WITH_LATER_WRITES}`];
   lines.push(...describeAbsent(facts));
   const observer = observerAhead(facts);

@@ -23,6 +23,8 @@ export interface WaitFacts extends Copies {
   /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
   readonly lacksPromises: boolean;
   readonly haveLogsAppeared: boolean;
+  /** This server has found no data, and `db.autocreate=false` keeps it from beginning without any. */
+  readonly lacksDatabase: boolean;
   readonly newMembers: readonly number[];
 }
 
@@ -155,28 +157,29 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     kind: "data",
     says: "The best copy is that of",
     cause: "A quorum runs, but too few of its voters have their data.",
-    wayOut: `Start the voters that have their data, or [recover from the lost quorum](${linkTo("lostQuorum")}).`,
+    wayOut: `Check the mounts, and start the voters that have their data. Otherwise [recover from the lost quorum](${linkTo("lostQuorum")}).`,
     applies: (facts) => isQuorumLost(facts) && (bestVoter(facts)?.zxid ?? 0) > 0,
   },
   unreadable: {
     kind: "data",
     says: "cannot be loaded",
     cause: "A quorum runs, but its only data cannot be loaded.",
-    wayOut: `If you have a backup, [restore offline](${linkTo("offlineRestore")}) from it. Otherwise \`accept-loss --empty\` starts without data.`,
+    wayOut: `Check the mounts. If the data is lost, [restore offline](${linkTo("offlineRestore")}) from a backup. Without one, \`accept-loss --empty\` starts without data.`,
     applies: (facts) => isQuorumLost(facts) && unreadableMembers(facts).length > 0,
   },
   noDataYet: {
     kind: "data",
     says: "Only if no member's data is wanted",
     cause: "No running voter has data, but a member is down, or an observer has data.",
-    wayOut: `Start the absent members, or [restore offline](${linkTo("offlineRestore")}) from the observer's files.`,
+    wayOut: `Check the mounts, and start the absent members. If only an observer has data, [restore offline](${linkTo("offlineRestore")}) from its files.`,
     applies: (facts) => isQuorumLost(facts) && (isAnyAbsent(facts) || observerAhead(facts) !== undefined),
   },
   noData: {
     kind: "data",
-    says: "The command starts an empty ensemble",
-    cause: "Every member runs, and none has data.",
-    wayOut: `If you have a backup, [restore offline](${linkTo("offlineRestore")}) from it. Otherwise run the command that the member prints.`,
+    says: "Every member runs, and none has any data",
+    cause:
+      "The volumes are not mounted, or are lost. With `db.autocreate=false`, a first start without `initialize` looks the same.",
+    wayOut: `Check the mounts. If the data is lost, [restore offline](${linkTo("offlineRestore")}) from a backup. For a new ensemble, follow the member's message.`,
     applies: isQuorumLost,
   },
   observerApart: {

@@ -61,7 +61,7 @@ test.each([
   ["no empty start while a voter is absent", [emptied(1), emptied(2)], [emptied(4)], "vivarium serve zoo.cfg"],
   ["no empty start while an observer is absent", [1, 2, 3].map(emptied), [], "vivarium serve zoo.cfg"],
   ["no empty start beside an observer's data", [1, 2, 3].map(emptied), [intact(4, z(1, 7))], "vivarium serve zoo.cfg"],
-  ["an empty start if all are empty", [1, 2, 3].map(emptied), [emptied(4)], "vivarium data accept-loss /data --empty"],
+  ["no empty start if all are empty", [1, 2, 3].map(emptied), [emptied(4)], "vivarium serve zoo.cfg"],
 ])("after a loss the command names %s", (_, voters, observers, command) => {
   expect(adviceFor({ voters, observers })).toMatchObject({ kind: "data", command });
 });
@@ -74,6 +74,48 @@ test("beside data that cannot be loaded, the advice names the kept files and a b
   expect(adviceFor({ voters })!.command, "an absent member may have the data").toBe("vivarium serve zoo.cfg");
 });
 
+const ALL_EMPTY = { voters: [1, 2, 3].map(emptied), observers: [emptied(4)] };
+const withoutLogs = (id: number) => ({
+  ...intact(id, z(1, 2)),
+  isIntact: false,
+  missingLogs: { epoch: 1, reached: z(1, 3) },
+});
+
+test.each([
+  ["noQuorum", { voters: [emptied(1)] }],
+  ["noQuorum", { voters: [intact(1, 0)], newMembers: [1] }],
+  ["lostEpochs", { voters: [emptied(1), intact(2, z(1, 7))], hasLeader: true, lacksPromises: true }],
+  ["bestCopy", { voters: [emptied(1), intact(2, z(1, 7))] }],
+  ["bestCopy", { voters: [withoutLogs(1), intact(2, z(1, 7)), withoutLogs(3)] }],
+  ["unreadable", { voters: [emptied(1), { ...emptied(2), ensemble: OLD }] }],
+  ["noDataYet", { voters: [1, 2].map(emptied), newMembers: [1, 2], lacksDatabase: true }],
+  ["noData", { ...ALL_EMPTY, newMembers: [1, 2, 3, 4], lacksDatabase: true }],
+])("%s: the first advice of a member without its data is to check its mounts", (name, facts) => {
+  const advice = adviceFor({ ...facts, dataLogDir: "/log" });
+  const [before] = advice.reason.split(/First check that the volumes of servers? 1\b.* here at \/data and \/log\./);
+  expect(advice.name).toBe(name);
+  expect(before).not.toBe(advice.reason);
+  expect(before).not.toMatch(/command|accept-loss|initialize|restore|start it/i);
+});
+
+test.each([
+  ["no member has had data", { ...ALL_EMPTY, newMembers: [1, 2, 3, 4], lacksDatabase: true }, true],
+  ["a voter is absent", { voters: [1, 2].map(emptied), newMembers: [1, 2], lacksDatabase: true }, true],
+  ["the member has a database", { voters: [1, 2].map(emptied), newMembers: [1, 2] }, false],
+  ["a voter has had data", { ...ALL_EMPTY, newMembers: [1, 2, 4], lacksDatabase: true }, false],
+  [
+    "an observer has data",
+    { ...ALL_EMPTY, observers: [intact(4, 7)], newMembers: [1, 2, 3], lacksDatabase: true },
+    false,
+  ],
+  ["a voter has data", { voters: [emptied(1), intact(2, z(1, 7))], newMembers: [1], lacksDatabase: true }, false],
+])("initialize is advised only for a first start, and never as the command: %s", (_, facts, isAdvised) => {
+  const { reason, command } = adviceFor(facts);
+  expect(reason.includes("initialize")).toBe(isAdvised);
+  expect(/Only if this ensemble never had data, [^.]*initialize/.test(reason)).toBe(isAdvised);
+  expect(command).not.toMatch(/initialize|--empty/);
+});
+
 test("without a quorum, the advice for a lost member names its myid, and limits how many start", () => {
   expect(adviceFor({ voters: [intact(1, z(1, 7))] })!.reason).toMatch(
     /^no answer from servers 2, 3\. The remaining voters are not a quorum\. .*only until there is a quorum.*its own myid$/,
@@ -82,7 +124,7 @@ test("without a quorum, the advice for a lost member names its myid, and limits 
 
 test("after a loss, an absent member is to start first only if it has its data", () => {
   expect(adviceFor({ voters: [intact(1, z(1, 7)), emptied(2)], observers: [emptied(4)] })!.reason).toMatch(
-    /on server 2\. The remaining voters are not a quorum\. There is no answer from server 3, .*if it still has its data\./,
+    /on server 2\. The remaining voters are not a quorum\. First check .*\. There is no answer from server 3, .*if it still has its data\./,
   );
 });
 
@@ -180,7 +222,7 @@ test.each([
   [
     "only data that was given up",
     { voters: [emptied(1), GIVEN_UP, emptied(3)], observers: [emptied(4)] },
-    /server 2 is intact, but differs.*quorum\. The best copy is that of server 2/,
+    /server 2 is intact, but differs.*quorum\. First check that the volumes of servers 1, 3 .*\. The best copy is that of server 2/,
   ],
   [
     "an observer that is ahead",
@@ -202,7 +244,7 @@ test("the command names the log directory, and an observer leaves it to a voter"
   const facts = { voters: [ONE, emptied(2), emptied(3)], dataLogDir: "/log" };
   expect(adviceFor(facts)!.command).toBe("vivarium data accept-loss /data --copy a:0x100000007 --log-dir /log");
   expect(adviceFor(facts, 4)).toMatchObject({
-    reason: expect.stringMatching(/quorum\. The best copy.*on one of the voters/),
+    reason: expect.stringMatching(/quorum\. First check .*\. The best copy.*on one of the voters/),
     command: "vivarium data accept-loss DATA_DIR_OF_A_VOTER --copy a:0x100000007",
   });
 });
