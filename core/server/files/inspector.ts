@@ -2,10 +2,9 @@
 import type { Context, FileName, Inspection, Millis } from "../../actor.ts";
 import { invariant } from "../../invariant.ts";
 import type { DiskIo, DiskJob } from "../../storage/disk-runner.ts";
-import { displayName, logsIn, snapshotFileName } from "../../storage/files.ts";
-import { marksIn } from "../../storage/history-marks.ts";
+import { displayName, snapshotFileName } from "../../storage/files.ts";
 import type { Assessment, Change } from "../../storage/lost-files/assessment.ts";
-import { assess, entriesFor } from "../../storage/lost-files/assessment.ts";
+import { assess } from "../../storage/lost-files/assessment.ts";
 import { CompressedFiles } from "../../storage/lost-files/compressed.ts";
 import { RestoreSigns } from "../../storage/lost-files/restore-signs.ts";
 import type { TxnLog } from "../../storage/txn-log.ts";
@@ -58,8 +57,9 @@ export class Inspector {
       isDamaged: this.#server.isDamaged(),
       skipped: this.skipped,
       last: this.#server.log()?.appendedZxid ?? Infinity,
+      durable: this.#server.log()?.durableZxid ?? Infinity,
       isFamiliar: (name) => (this.#suspects.get(name) ?? 0) >= FAMILIAR_AFTER,
-      endsLog: (zxid) => !lacksMarkedLog(others) && (this.#server.log()?.endsFile(zxid) ?? true),
+      endsLog: (zxid) => this.#server.log()?.endsFile(zxid) ?? true,
     });
     this.#lookForRestore(io.cx, others, found);
     if (!found.isRoutine) for (const change of [...found.losses, ...found.conflicts]) this.report(io.cx, change);
@@ -118,11 +118,4 @@ export class Inspector {
   isNew(line: string): boolean {
     return this.#logged.size < this.#logged.add(line).size;
   }
-}
-
-/** A start insists on a marked log or a later one, even if a snapshot has all its txns. */
-function lacksMarkedLog({ files }: Inspection): boolean {
-  const intact = entriesFor(files.filter(({ state }) => state === "intact"));
-  const newest = logsIn(intact).at(-1)?.zxid ?? -1;
-  return marksIn(intact).some(({ zxid, isOfLog }) => isOfLog && zxid > newest);
 }

@@ -25,6 +25,8 @@ export interface Needs {
   readonly endsLog: (zxid: Zxid) => boolean;
   /** The last txn that the server has logged. */
   readonly last: number;
+  /** The last txn that the server has synced. A later log may not survive a power loss. */
+  readonly durable: number;
   /** Whether a suspect has been there for so long, without any loss, that it is no part of a restore. */
   readonly isFamiliar: (name: string) => boolean;
 }
@@ -106,7 +108,7 @@ export function entriesFor(files: readonly Pick<InspectedFile, "file">[]): FileE
 function neededFiles(
   own: readonly InspectedFile[],
   base: { readonly file: FileName; readonly zxid: Zxid } | undefined,
-  { isMember, endsLog }: Needs,
+  { isMember, endsLog, durable }: Needs,
 ): Set<FileName> {
   const entries = entriesFor(own);
   const marks = marksIn(entries).sort((a, b) => b.zxid - a.zxid);
@@ -120,7 +122,19 @@ function neededFiles(
     const next = logs[i + 1]?.zxid ?? Infinity;
     if (base === undefined || zxid > base.zxid || (next > base.zxid + 1 && !endsLog(base.zxid))) needed.add(file);
   }
+  const marked = logForMarks(own, durable);
+  if (marked !== undefined) needed.add(marked);
   return needed;
+}
+
+/** A start insists on a marked log or a later one, even if a snapshot has all its txns. Only a synced log counts. */
+function logForMarks(own: readonly InspectedFile[], durable: number): FileName | undefined {
+  const intact = entriesFor(own.filter(({ state }) => state === "intact"));
+  const marks = marksIn(intact).filter(({ isOfLog }) => isOfLog);
+  if (marks.length === 0) return undefined;
+  // A log is synced before it is marked, but its txns count as durable only afterwards.
+  const synced = Math.max(durable, ...marks.map(({ zxid }) => zxid));
+  return logsIn(entriesFor(own)).findLast(({ zxid }) => zxid <= synced)?.file;
 }
 
 /** Whether other contents would give a restart another history, or other promises. */

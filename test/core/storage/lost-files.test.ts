@@ -17,6 +17,7 @@ function verdictOn(listing, needs = {}) {
     skipped: [],
     endsLog: () => false,
     last: 9,
+    durable: 9,
     isFamiliar: () => false,
     ...needs,
   };
@@ -30,6 +31,10 @@ test.each([
   ["-log.1 snapshot.5 log.7", "loss"],
   ["-log.1 snapshot.5", "loss"],
   ["-log.1 snapshot.5 log.100000001", "harmless", { endsLog: (zxid) => zxid === 5 }],
+  ["-log.1 newestLog.1 snapshot.5", "loss", { endsLog: (zxid) => zxid === 5 }],
+  ["-log.1 newestLog.1 snapshot.5 log.6", "loss", { durable: 5 }],
+  ["-log.1 newestLog.1 snapshot.5 log.6", "harmless", { durable: 6 }],
+  ["-log.1 newestLog.1 snapshot.5 log.6 newestLog.6", "harmless", { durable: 5 }],
   ["snapshot.5 -log.6 log.9", "loss"],
   ["snapshot.0 log.1 -snapshot.5", "loss"],
   ["-snapshot.0 log.1 snapshot.5", "loss", { skipped: [fileOf("snapshot.5")] }],

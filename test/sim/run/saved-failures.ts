@@ -89,7 +89,11 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "trunc-over-a-removed-epoch": { reaches: "tree asked for" },
   // A start needs the marked log, although the new snapshot has all its txns.
   "marked-log-is-removed-during-a-snap": {
-    bug: patch("R2", "core/server/files/inspector.js", "!lacksMarkedLog(others)", "true"),
+    bug: patch("R2", "core/storage/lost-files/assessment.js", "«logForMarks(own, durable)»;", "undefined"),
+  },
+  // It needs the marked log until the next one is synced.
+  "marked-log-is-removed-before-the-next-is-synced": {
+    bug: patch("L2", "core/storage/lost-files/assessment.js", "zxid <= synced", "true"),
   },
   // A member that cannot write its history again does not exit with 0.
   "stop-after-a-removal-during-a-trunc": {
