@@ -155,6 +155,11 @@ export class Lineage implements SharedLineage {
     return this.#recovery.memory.doubted?.since ?? now;
   }
 
+  /** This server has nothing of its ensemble's history, so it begins a new ensemble. */
+  forgetEnsemble(): void {
+    this.#recovery.apply({ does: "forgetEnsemble" });
+  }
+
   /** The operator has accepted a loss of data: this server votes with its history up to `last`. */
   *resume(io: DiskIo, last: Zxid): DiskJob {
     this.#recovery.apply({ does: "resume", last });

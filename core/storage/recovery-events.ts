@@ -82,6 +82,8 @@ type LossEvent =
 type RoleEvent =
   /** An election has ended. `loss` is set if only an accepted loss has made that possible. */
   | { readonly does: "elect"; readonly loss: LossRecord | undefined }
+  /** It is about to lead without a history. */
+  | { readonly does: "forgetEnsemble" }
   /** Its history ends with `last`, and it writes the txns from `from` on, as the span `id`. */
   | {
       readonly does: "lead";
@@ -178,6 +180,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
 
     case "elect":
       return changed(state, { memory: { electedLoss: event.loss } });
+    case "forgetEnsemble":
+      return changed(state, { stored: { identity: undefined, spans: [] } });
     case "lead": {
       const spans = withSpan(state.stored.spans, Math.max(event.last, 0) as Zxid, event.from, event.id);
       return changed(withoutWaits(state), { stored: { spans, identity: event.identity, loss: ownLoss(state, spans) } });

@@ -351,9 +351,12 @@ export class Leader implements Role, LearnerEvents {
 
   /** Adds this epoch to the lineage in memory, which the learners are sent with DIFF, TRUNC or SNAP. */
   #beginSpan(cx: Context): void {
-    const { state, lineage, prng } = this.#host;
+    const { state, epochs, lineage, prng } = this.#host;
     const first = packZxid(this.#epoch, 0);
     const last = state.tree.lastProcessedZxid;
+    // An interrupted SNAP leaves an ensemble's lineage without its data. Members with that data must not follow.
+    const beginsEmpty = last === ZXID_ZERO && epochs.current === 0;
+    if (beginsEmpty) lineage.forgetEnsemble();
     const identity = lineage.identity ?? drawIdentity(prng.fork("identity"), cx.wall, state.tree);
     // Nothing precedes a restored tree, which has a zxid of this epoch.
     lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"), identity);

@@ -5,6 +5,7 @@ import { EARLY_LEARNERS_MAX } from "../../../core/limits.ts";
 import { Request } from "../../../core/pipeline/request.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType, readTextData } from "../../../core/protocol/quorum-packets.ts";
+import { parseLineage } from "../../../core/storage/lineage-file.ts";
 import { configOf } from "../election/members.ts";
 import { failSyncs } from "./failing-file.ts";
 import type { JoinOptions, ScriptedLearner } from "./leader-bench.ts";
@@ -139,6 +140,24 @@ test("leader: a quorum of followers does not establish it before its own epoch a
     bench.completeDisk();
   }
   expect([bench.serving, bench.lineage.spans]).toMatchObject([true, [{ from: z("2:0"), after: z("1:2") }]]);
+});
+
+test.each([
+  ["drops", "no history", {}],
+  ["keeps", "an epoch", { epoch: 1 }],
+  ["keeps", "a txn", { history: stretch(1, 1, 1) }],
+])("leader: it %s the lineage of an interrupted SNAP if it has %s", (result, _, options) => {
+  const bench = new LeaderBench(options);
+  bench.lineage.adopt(parseLineage("ensemble 7 data 0\nspan 100000000 0 9\n"));
+  bench.lead();
+  bench.accept(1).announce(1);
+  bench.run();
+  bench.join(2, { accepted: 1 });
+  const { identity, spans } = bench.lineage;
+  const isKept = result === "keeps";
+  expect(spans.map(({ from }) => show(from))).toEqual(isKept ? ["1:0", "2:0"] : ["2:0"]);
+  expect(identity.id === 7).toBe(isKept);
+  expect(identity.beganEmpty).toBe(!isKept);
 });
 
 test.each(["acceptedEpoch", "currentEpoch", "lineage"])("leader: it steps down if %s cannot be written", (file) => {

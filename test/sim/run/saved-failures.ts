@@ -220,6 +220,11 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A power loss in a SNAP that keeps the old files sets nothing aside.
   "power-loss-before-the-lineage-of-a-snap": { bug: patch("H6", "core/zab/install.js", "if («isDescribed»)", "false") },
+  // An empty leader begins a new ensemble, so a member with the data waits for the operator's choice.
+  "empty-leader-has-the-lineage-of-an-interrupted-snap": {
+    bug: patch("H4", "core/zab/leader/leader.js", "if («beginsEmpty»)", "false"),
+    reaches: "loss accepted",
+  },
   // A member that changes its vote for the best copy takes no role while it stores the next epoch.
   "best-copy-restarts-after-an-accepted-loss": {
     bug: patch("L2", "core/server/data-loss/rejoin.js", "before.state.proxyVote !== undefined", "false"),
