@@ -74,10 +74,13 @@ groups:
           summary: "{{ $labels.instance }} takes no writes, and may have data only in its memory; do not restart it yet"
           runbook: docs/runbooks/removed-files.md
       - alert: ZooKeeperHistorySetAside
-        expr: histories_set_aside{job="zookeeper"} > 0 unless set_aside_files_bytes == 0
+        # The last value counts while the server restarts. Releases before 0.9.0 have only the counter, which a restart resets.
+        expr: >-
+          last_over_time(set_aside_files_bytes{job="zookeeper"}[15m]) > 0
+          or (histories_set_aside{job="zookeeper"} > 0 unless set_aside_files_bytes)
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} had data that the ensemble lacks; see vivarium data kept"
+          summary: "{{ $labels.instance }} has set aside data that the ensemble may lack; see vivarium data kept"
           runbook: docs/runbooks/kept-files.md
       - alert: ZooKeeperFilesKept
         # Ordinary after a fail-over under load. After a quorum went back to older volumes, these are the lost writes.

@@ -1,6 +1,6 @@
 /** Prometheus's promtool evaluates the shipped alerts on given series. */
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
@@ -138,19 +138,35 @@ test("an alert fires for what preceded the first scrape, and for a second start 
 });
 
 test("the alert for a history that is set aside also fires for a release without the gauge of its size", () => {
-  expectAlert("ZooKeeperHistorySetAside", [[{ histories_set_aside: "1+0x10" }, true]]);
+  expectAlert("ZooKeeperHistorySetAside", [
+    [{ histories_set_aside: "1+0x10" }, true],
+    [{ histories_set_aside: "0+0x10" }, false],
+  ]);
+});
+
+test("the alert for a history that is set aside lasts through a restart, and ends with the files", () => {
+  expectAlert("ZooKeeperHistorySetAside", [
+    [{ histories_set_aside: "1+0x4 0+0x5", set_aside_files_bytes: "9+0x10" }, true],
+    [{ histories_set_aside: "1 stale", set_aside_files_bytes: "9 stale" }, true],
+    [{ histories_set_aside: "1+0x10", set_aside_files_bytes: "9+0x9 0" }, false],
+  ]);
+  // The member was removed for good.
+  expectAlert("ZooKeeperHistorySetAside", [[{ set_aside_files_bytes: "9 stale" }, false]], "20m");
 });
 
 /** These describe the machine of the test, which may be short of space or busy. */
 const OF_MACHINE = /^(\w+_volume_free_bytes|fsynctime)\b/;
 
+async function scrape(site) {
+  const response = await fetch(`http://127.0.0.1:${site.server.metricsPort}/metrics`);
+  return response.text();
+}
+
 /** One real scrape of each site, repeated for 70 minutes. `undefined` is a server that is down. */
 async function expectFiring(sites, alerts) {
   const input_series = [];
   for (const [i, site] of sites.entries()) {
-    const text = site
-      ? `${await (await fetch(`http://127.0.0.1:${site.server.metricsPort}/metrics`)).text()}\nup 1`
-      : "up 0";
+    const text = site ? `${await scrape(site)}\nup 1` : "up 0";
     for (const [, name, labels, value] of text.matchAll(/^(\w+)(?:\{(.*)\})? (-?[\d.]+)$/gm)) {
       const series = `${name}{job="zookeeper",instance="zk${i}",${labels ?? ""}}`;
       if (!OF_MACHINE.test(name)) input_series.push({ series, values: `${value}+0x70` });
@@ -174,6 +190,20 @@ test("no alert fires for a healthy single server, and the critical one fires whe
   await expectFiring([undefined], ["QuorumLost", "ServerDown"]);
   await expectFiring([site, site, site], ["QuorumLost"]);
   await expectFiring([], ["QuorumLost"]);
+});
+
+test("a set that was set aside before the server started fires its alert, until it is deleted", async () => {
+  const site = new Site(...PROMETHEUS);
+  site.write("data/set-aside.1/version-2/log.1", "txns");
+  await site.start();
+  const untilSize = (bytes) =>
+    eventually(async () => expect(await scrape(site)).toMatch(new RegExp(`^set_aside_files_bytes ${bytes}\\b`, "m")));
+  await untilSize(4);
+  await expectFiring([site], ["HistorySetAside"]);
+
+  rmSync(site.path("data/set-aside.1"), { recursive: true });
+  await untilSize(0);
+  await expectFiring([site], []);
 });
 
 test.each(["yes", "no"])(
