@@ -3,6 +3,9 @@
  * real counterpart are listed before the run, and skipped. A trigger is a time, a protocol event that a server reports
  * (`fact`), a packet (`says`) or a client's write.
  */
+import fs from "node:fs";
+import path from "node:path";
+import { INITIALIZE } from "../core/storage/initialize-marker.ts";
 import type { Millis } from "../core/actor.ts";
 import { ExitCode } from "../net/system/start-error.ts";
 import { waiversFor } from "../sim/scenario/bounds.ts";
@@ -130,6 +133,8 @@ export class RealWorld implements AnyWorld {
 
   addServer(name: string, local: LocalServer, launch: Launch): void {
     const { config, ensemble } = this.#scenario;
+    // The run's directories are new.
+    if (config.dbAutocreate === false) fs.writeFileSync(path.join(local.directory, "data", INITIALIZE), "");
     const startOptions = (): StartOptions => ({
       name,
       configFile: local.configFile,

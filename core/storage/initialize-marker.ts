@@ -8,11 +8,11 @@ import { fileIn } from "./files.ts";
 import type { Layout } from "./listing.ts";
 import { DATA_ROOT, LOG_ROOT } from "./listing.ts";
 
-const MARKER = "initialize";
+export const INITIALIZE = "initialize";
 
 /** The directories whose marker counts. One in dataDir beside snapshots is a leftover, and is removed. */
 export function* findMarkers(io: DiskIo, { snapshots, dataRoot, logRoot }: Layout): DiskJob<DirectoryName[]> {
-  const [inData, inLog] = [dataRoot, logRoot].map((entries) => entries.some(({ name }) => name === MARKER));
+  const [inData, inLog] = [dataRoot, logRoot].map((entries) => entries.some(({ name }) => name === INITIALIZE));
   const found = inLog ? [LOG_ROOT] : [];
   if (!inData) return found;
   // dataDir and dataLogDir may be the same directory.
@@ -24,7 +24,7 @@ export function* findMarkers(io: DiskIo, { snapshots, dataRoot, logRoot }: Layou
 /** The removal is synced, because a marker that came back would hide a later loss of the data. */
 export function* removeMarkers(io: DiskIo, directories: readonly DirectoryName[]): DiskJob {
   for (const directory of directories) {
-    yield* io.remove([fileIn(directory, MARKER)]);
+    yield* io.remove([fileIn(directory, INITIALIZE)]);
     yield* io.must(io.cx.syncDirectory(directory));
   }
 }

@@ -74,7 +74,8 @@ export class CrashRecovery implements Checker {
     if (zxid < 0 && this.#isInRepair(host)) return;
     this.premises++;
     const server = this.#servers.of(host);
-    if (zxid < server.durable) {
+    // Without `dbAutocreate`, a server that has no txn may have no database either.
+    if (Math.max(zxid, 0) < server.durable) {
       this.#report(
         "D4",
         finding`${{ server: host }} recovered up to ${{ zxid }}; it had ${{ zxid: server.durable }} durable`,

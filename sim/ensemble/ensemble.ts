@@ -1,6 +1,9 @@
 import type { Actor, Address, Millis, RoleName } from "../../core/actor.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import { fileIn } from "../../core/storage/files.ts";
+import { INITIALIZE } from "../../core/storage/initialize-marker.ts";
+import { DATA_ROOT } from "../../core/storage/listing.ts";
 import type { ClockProfile } from "../world/host/clock.ts";
 import { configOnDisk } from "./config-files.ts";
 import type { Survival } from "../world/disk/file-image.ts";
@@ -132,6 +135,11 @@ export class Ensemble {
   /** The host with this name. Throws a RangeError if there is none. */
   host(name: string): SimHost {
     return this.world.host(name);
+  }
+  /** @internal Creates the file that a first start needs with `db.autocreate=false`. */
+  initialize(names: readonly string[] = this.names): void {
+    if (this.#config.dbAutocreate) return;
+    for (const name of names) this.host(name).disk.put(fileIn(DATA_ROOT, INITIALIZE), new Uint8Array(0));
   }
   /** Starts the named servers, by default all, unless they are running. */
   start(...names: readonly string[]): void {

@@ -7,7 +7,7 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { scenario } from "../scenario/scenario.ts";
 import { drawDisk } from "./draw-scenario.ts";
 import { drawSettings } from "./draw-settings.ts";
-import { ProcedureDraft } from "./procedure-draft.ts";
+import { ProcedureDraft, SAMPLES } from "./procedure-draft.ts";
 import { PROCEDURES } from "./procedures.ts";
 
 /** The latest time at which faults heal. They heal sooner if a step has waited too long. */
@@ -23,6 +23,7 @@ export function drawProcedure(seed: number, chosen?: string): Scenario {
   const { servers, clones } = PROCEDURES[kind]!(draft);
   draft.finish(servers);
   const { steps, reconfigEnabled } = draft;
+  const sample = SAMPLES[draft.sample];
   const voters = Math.max(...steps.flatMap((step) => step.servers.map((name) => Number(/\d+/.exec(name)![0]))));
   const isSlow = prng.chance(1, 4);
   return scenario({
@@ -33,10 +34,10 @@ export function drawProcedure(seed: number, chosen?: string): Scenario {
     ...drawSettings(prng.fork("settings"), {
       run: "procedure",
       voters,
-      config: { ...(reconfigEnabled !== undefined && { reconfigEnabled }), ...draft.config },
-      ensemble: { initLimit: 5, syncLimit: 2, ...draft.ensemble },
+      config: { ...(reconfigEnabled !== undefined && { reconfigEnabled }), ...sample.config, ...draft.config },
+      ensemble: { initLimit: 5, syncLimit: 2, ...sample.ensemble, ...draft.ensemble },
     }),
-    oneVolume: prng.chance(1, 2),
+    oneVolume: draft.oneVolume ?? prng.chance(1, 2),
     network: { ...FAST_NETWORK, connectTimeout: [100_000, 400_000], ...(isSlow && { latency: [50, 2000] }) },
     disk: drawDisk(prng),
     ...(prng.chance(1, 3) && {

@@ -13,11 +13,22 @@ export const PROCEDURE_FROM: Millis = 400;
 /** Delays between two starts: from none to more than an election takes. */
 const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];
 
+/** The settings of the manual's samples that decide what an operator has to do. */
+export const SAMPLES = {
+  none: { config: {}, ensemble: {} },
+  container: { config: {}, ensemble: { emptyStartNeedsAllVoters: true } },
+  production: { config: { dbAutocreate: false }, ensemble: { emptyStartNeedsAllVoters: true } },
+} as const;
+
 export class ProcedureDraft {
   readonly prng: Prng;
+  /** A procedure that needs another one sets it before its first step. */
+  sample: keyof typeof SAMPLES;
   readonly steps: ProcedureStep[] = [];
   config: Partial<ServerConfig> = {};
   ensemble: Partial<EnsembleConfig> = {};
+  /** Undefined: the procedure works either way. */
+  oneVolume: boolean | undefined;
   /** Undefined: the procedure works either way. */
   reconfigEnabled: boolean | undefined;
   /** The servers that a zoo.cfg lists as observers. */
@@ -26,6 +37,7 @@ export class ProcedureDraft {
 
   constructor(prng: Prng) {
     this.prng = prng;
+    this.sample = pick(prng.fork("sample"), ["none", "none", "none", "container", "production"] as const);
   }
 
   rarely(of: number): boolean {
@@ -49,6 +61,9 @@ export class ProcedureDraft {
     const members = all.filter((server) => !this.observers.includes(server));
     const observers = all.filter((server) => this.observers.includes(server));
     this.add({ op: "configure", servers, members, ...(observers.length > 0 && { observers }) });
+  }
+  initialize(servers: Servers): void {
+    if (this.sample === "production") this.add({ op: "initialize", servers });
   }
   stop(servers: Servers): void {
     this.add({ op: this.rarely(3) ? "kill" : "stop", servers });
@@ -98,7 +113,9 @@ export class ProcedureDraft {
     writes?: number,
     members: Servers = servers,
   ): void {
+    const isFirstStart = this.steps.length === 0;
     this.configure(servers, members);
+    if (isFirstStart) this.initialize(servers);
     for (let epoch = 1; epoch <= epochs; epoch++) {
       if (epoch > 1) this.stop(servers);
       this.start(servers);

@@ -5,6 +5,7 @@
 import { pick } from "../base/random.ts";
 import { BACKUP_PARTS } from "../scenario/procedure.ts";
 import { nameOf } from "../base/names.ts";
+import { missingVolumes } from "./missing-volumes.ts";
 import type { ProcedureDraft } from "./procedure-draft.ts";
 
 interface Result {
@@ -34,7 +35,7 @@ function seed(draft: ProcedureDraft): Result {
   const servers = source.length > 3 && draft.rarely(2) ? draft.shuffled(source).slice(0, 3) : source;
   const from = pick(draft.prng, servers);
   const part = pick(draft.prng, BACKUP_PARTS);
-  const seeded = draft.rarely(3) ? servers : [pick(draft.prng, servers)];
+  const seeded = draft.rarely(3) || draft.sample !== "none" ? servers : [pick(draft.prng, servers)];
   createMaybeByReconfig(draft, source);
   draft.add({ op: "backup", servers: [from] });
   draft.empty(source);
@@ -140,7 +141,7 @@ function clone(draft: ProcedureDraft): Result {
   draft.keepWriting(source);
   draft.configure(clones);
   const part = pick(draft.prng, BACKUP_PARTS);
-  const seeded = draft.rarely(2) ? clones : [pick(draft.prng, clones)];
+  const seeded = draft.rarely(2) || draft.sample !== "none" ? clones : [pick(draft.prng, clones)];
   for (const server of seeded)
     draft.add({ op: "restore", servers: [server], part, from: source[clones.indexOf(server)]! });
   startSeeded(draft, clones, seeded, false);
@@ -149,8 +150,12 @@ function clone(draft: ProcedureDraft): Result {
   return { servers: clones, clones };
 }
 
-/** One member, or each in turn, gets empty volumes, and perhaps the zoo.cfg that it had before a reconfiguration. */
+/**
+ * One member, or each in turn, gets empty volumes, and perhaps the zoo.cfg that it had before a reconfiguration. Or
+ * volumes are only replaced by empty mount points.
+ */
 function replace(draft: ProcedureDraft): Result {
+  if (draft.prng.fork("volumes").chance(1, 2)) return { servers: missingVolumes(draft, drawServers(draft)) };
   let servers = drawServers(draft);
   const first = servers;
   draft.create(servers);
@@ -183,8 +188,10 @@ function resizeStatic(draft: ProcedureDraft): Result {
   draft.stop(before);
   draft.configure(servers);
   const kept = before.filter((server) => servers.includes(server));
-  // In any other order the new members may form an ensemble of their own.
-  if (kept.length === 1 && servers.length > 1 && draft.rarely(2)) {
+  const needsEmptyVoters = kept.length <= servers.length >> 1;
+  if (needsEmptyVoters) draft.initialize(without(servers, kept));
+  // In any other order the new members may form an ensemble of their own. With a sample, they wait for the rest.
+  if (needsEmptyVoters && (draft.rarely(2) || draft.sample !== "none")) {
     draft.startInAnyOrder(servers);
     draft.awaitLeader(servers, { keeps: "oldest" });
   } else draft.startQuorumFirst(kept, servers, { keeps: "all" });
@@ -222,6 +229,7 @@ function resizeRolling(draft: ProcedureDraft, before: readonly string[], servers
     if (members === staying) draft.empty([changed]);
     else {
       draft.configure([changed], members);
+      if (staying.length === 1) draft.initialize([changed]);
       draft.add({ op: "start", servers: [changed] });
       if (staying.length > 1) draft.awaitLeader(members);
     }
@@ -293,6 +301,7 @@ function lostQuorum(draft: ProcedureDraft): Result {
 
 /** The members start before their log disks are mounted, but for some that lag. The operator mounts the disks in turn. */
 function missingMounts(draft: ProcedureDraft): Result {
+  draft.sample = "none";
   const servers = drawServers(draft);
   const lagging = draft.shuffled(servers).slice(0, draft.prng.below(1 + (servers.length >> 1)));
   const current = without(servers, lagging);
@@ -346,6 +355,7 @@ function lostQuorumEarly(draft: ProcedureDraft): Result {
 
 /** The other members are emptied and form a new ensemble, with fewer, as many or more txns and epochs than the old one. */
 function oldMember(draft: ProcedureDraft): Result {
+  draft.sample = "none";
   const servers = drawServers(draft);
   const old = draft.shuffled(servers).slice(0, servers.length > 3 && draft.rarely(2) ? 2 : 1);
   const others = without(servers, old);

@@ -152,6 +152,7 @@ export class EnsembleRun {
     this.checkers.repairs.network = world.network;
     options.attach?.(world, this.history, this.checkers.truth);
     this.clients = startClients(scenario, this.ensemble, this.history, report, this.admin);
+    this.ensemble.initialize();
     this.ensemble.start();
   }
 
@@ -265,11 +266,18 @@ export class EnsembleRun {
     return !isBestUsable && candidates.some((host) => truth.missingLogsOf(host) !== undefined);
   }
 
+  /** Without `dbAutocreate`, a server that has lost its files abstains even if no member lists it as joined. */
+  #withoutDatabase(): string[] {
+    if (this.scenario.config.dbAutocreate !== false) return [];
+    const hasNone = (host: string): boolean => (this.databaseOf(host)?.tree.lastProcessedZxid ?? 0) < 0;
+    return this.ensemble.names.filter((host) => this.checkers.truth.mayBeDamaged(host) && hasNone(host));
+  }
+
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
   isBeyondRepair(): boolean {
     const { repairs, truth, commits } = this.checkers;
     if (this.operator.refusing.size > 0 || this.#isDataOnObservers()) return true;
-    const waiting = [...repairs.waiting, ...repairs.withoutEpochs];
+    const waiting = [...repairs.waiting, ...repairs.withoutEpochs, ...this.#withoutDatabase()];
     if (!waiting.some((host) => truth.mayBeDamaged(host))) return false;
     const usable = this.ensemble.names.filter((host) => !waiting.includes(host) && !this.faulty.includes(host));
     if (!this.checkers.voters.current.isQuorum(new Set(usable))) return !this.#mustAcceptLoss(usable);

@@ -235,6 +235,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     checkBusyWaiting(ensemble, report);
   };
 
+  ensemble.initialize();
   ensemble.start();
   run(scenario.calmAt, () => false);
   if (verdict.isOver) awaitExpectations();

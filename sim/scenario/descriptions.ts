@@ -412,6 +412,8 @@ const PROCEDURE: Keys = {
     "  `snapshot`, the `history` (snapshots and logs) or the `directory`.",
     "- `empty`, `damage`: the operator replaces the volumes with empty ones; flips a bit in every snapshot.",
     "- `unmountLogs`, `mountLogs`: the operator takes all transaction logs away; puts them back in place of any new ones.",
+    "- `unmountData`, `mountData`: the same for the other files, which are in `dataDir`.",
+    "- `initialize`: the operator creates that file, which a start without data needs if `dbAutocreate` is false.",
     "- `write`: the operator has a client create `count` nodes; with `every`, one per that many milliseconds,",
     "  during the next steps.",
     "- `reconfig`: the operator makes the servers the voters, and waits until their files say so; needs",

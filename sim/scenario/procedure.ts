@@ -19,6 +19,10 @@ type Action =
   | { readonly op: "start" | "stop" | "kill" | "empty" | "damage" | "backup" }
   /** Takes the logs away, and brings them back. What the server has logged meanwhile is hidden by the mount. */
   | { readonly op: "unmountLogs" | "mountLogs" }
+  /** The same for all other files, which are in `dataDir`. */
+  | { readonly op: "unmountData" | "mountData" }
+  /** Allows one start without data, if `dbAutocreate` is false. */
+  | { readonly op: "initialize" }
   /** `keeps`: a server that serves meanwhile has all acknowledged writes. */
   | { readonly op: "awaitReason"; readonly keeps?: "all" }
   /** Runs the `vivarium data accept-loss` that each of `servers` named at its last `awaitReason`, if it named one. */
@@ -80,6 +84,9 @@ export const procedureSchema: Schema<Procedure> = exactly({
           "damage",
           "unmountLogs",
           "mountLogs",
+          "unmountData",
+          "mountData",
+          "initialize",
           "backup",
           "acceptLoss",
           "reconfig",
@@ -100,13 +107,25 @@ export const procedureSchema: Schema<Procedure> = exactly({
   ),
 });
 
+const CHANGES_OF_FILES: readonly ProcedureStep["op"][] = [
+  "configure",
+  "empty",
+  "damage",
+  "restore",
+  "unmountLogs",
+  "mountLogs",
+  "unmountData",
+  "mountData",
+  "initialize",
+];
+
 /** Problems with the steps, each with its place in the file. */
 export function* problemsOfSteps({ steps, clones = [] }: Procedure, all: readonly string[]): Iterable<string> {
   const unknown = (names: readonly string[]): string | undefined => names.find((name) => !all.includes(name));
   if (unknown(clones) !== undefined)
     yield `procedure.clones: there is no ${unknown(clones)}; there are ${all.join(", ")}`;
   const last = { configure: new Set<string>(), backup: new Set<string>(), start: new Set<string>() };
-  const unmounted = new Set<string>();
+  const unmounted = { logs: new Set<string>(), data: new Set<string>() };
   for (const [i, step] of steps.entries()) {
     const { op, servers } = step;
     const where = `procedure.steps.${i}`;
@@ -119,13 +138,17 @@ export function* problemsOfSteps({ steps, clones = [] }: Procedure, all: readonl
       if (op === "start" && !last.configure.has(name)) yield `${where}: "configure" ${name} before it starts`;
       if (step.op === "restore" && !last.backup.has(step.from ?? name))
         yield `${where}: there is no backup of ${step.from ?? name}`;
-      if (["configure", "empty", "damage", "restore", "unmountLogs", "mountLogs"].includes(op) && last.start.has(name))
+      if (CHANGES_OF_FILES.includes(op) && last.start.has(name))
         yield `${where}: "stop" or "kill" ${name} before its files change`;
       if (["write", "reconfig", "awaitLeader", "awaitReason", "acceptLoss"].includes(op) && !last.start.has(name))
         yield `${where}: "start" ${name} first`;
-      if (op === "mountLogs" && !unmounted.delete(name)) yield `${where}: the logs of ${name} are mounted already`;
-      if (op === "unmountLogs" && unmounted.has(name)) yield `${where}: the logs of ${name} are not mounted`;
-      if (op === "unmountLogs") unmounted.add(name);
+      if (op === "mountLogs" && !unmounted.logs.delete(name)) yield `${where}: the logs of ${name} are mounted already`;
+      if (op === "unmountLogs" && unmounted.logs.has(name)) yield `${where}: the logs of ${name} are not mounted`;
+      if (op === "unmountLogs") unmounted.logs.add(name);
+      if (op === "mountData" && !unmounted.data.delete(name))
+        yield `${where}: the dataDir of ${name} is mounted already`;
+      if (op === "unmountData" && unmounted.data.has(name)) yield `${where}: the dataDir of ${name} is not mounted`;
+      if (op === "unmountData") unmounted.data.add(name);
       if (op === "stop" || op === "kill") last.start.delete(name);
       else if (op === "configure" || op === "backup" || op === "start") last[op].add(name);
     }
@@ -154,6 +177,12 @@ export function formatStep(step: ProcedureStep): string | undefined {
       return `unmounts the logs of ${servers}`;
     case "mountLogs":
       return `mounts the logs of ${servers}`;
+    case "unmountData":
+      return `unmounts the dataDir of ${servers}`;
+    case "mountData":
+      return `mounts the dataDir of ${servers}`;
+    case "initialize":
+      return `creates the file initialize on ${servers}`;
     case "backup":
       return `backs up ${servers}`;
     case "configure":

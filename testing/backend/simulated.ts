@@ -109,6 +109,7 @@ export class SimulatedBackend implements Backend {
     });
     for (const [file, bytes] of options.serverFiles ?? [])
       for (const server of this.servers) this.#ensemble.host(server).disk.put(file, bytes);
+    this.#ensemble.initialize();
     this.runtime = new Runtime<ProcessActor>(new Addresses(this.servers, names));
     this.simulator.hear(this.#trees);
     this.simulator.hear({ onFault: (fault, scheduled) => this.onFault(fault, scheduled) });

@@ -60,12 +60,15 @@ export function replaceData(disk: Disk, files: Files): void {
   for (const [name, bytes] of files) disk.put(name, bytes);
 }
 
-/** Returns the logs that `disk` had. */
-export function exchangeLogs(disk: Disk, logs: Files): Files {
+/** The transaction logs, or the other files of a server. */
+export type Volume = "logs" | "data";
+
+/** Returns the files that `volume` had. */
+export function exchangeVolume(disk: Disk, volume: Volume, files: Files): Files {
   disk.flush();
-  const before = currentFiles(disk).filter(([name]) => LOG.test(name));
+  const before = currentFiles(disk).filter(([name]) => LOG.test(name) === (volume === "logs"));
   for (const [name] of before) disk.put(name, undefined);
-  for (const [name, bytes] of logs) disk.put(name, bytes);
+  for (const [name, bytes] of files) disk.put(name, bytes);
   return before;
 }
 

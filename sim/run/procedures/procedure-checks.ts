@@ -27,6 +27,11 @@ export const UNCHECKED_PREMISE = "unchecked steps";
 
 type Process = PeerActor | StandaloneActor;
 
+interface Backup {
+  readonly branch: Branch;
+  readonly isDamaged: boolean;
+}
+
 export class ProcedureChecks {
   readonly #deployment: Deployment;
   readonly #verdict: Verdict;
@@ -35,7 +40,9 @@ export class ProcedureChecks {
   readonly #sessions: SessionSteps;
   readonly #recoveries: RecoveryCheck<Process>;
   readonly #losses: AcceptedLosses;
-  readonly #backups = new Map<string, { readonly branch: Branch; readonly isDamaged: boolean }>();
+  readonly #backups = new Map<string, Backup>();
+  /** What each server had when its dataDir was unmounted. */
+  readonly #unmounted = new Map<string, Backup>();
   /** Servers that were given damaged files, until they serve. */
   readonly #damaged = new Set<string>();
   /** The last txn that each server has recovered or reported as durable. */
@@ -126,19 +133,37 @@ export class ProcedureChecks {
     else this.#zab.reconfigure(server);
   }
 
-  /** The files of a server that is replacing its history may have either history, or neither. */
   backedUp(server: string): void {
+    this.#backups.set(server, this.#backupOf(server));
+  }
+
+  /** The files of a server that is replacing its history may have either history, or neither. */
+  #backupOf(server: string): Backup {
     const zab = this.#zab;
     const branch = fork(zab.branchOf(server));
     const isReplacing = zab.installing.has(server);
     if (isReplacing || !zab.isPure(server)) branch.txns.clear();
     const isDamaged = isReplacing || zab.server(server).isDamaged || this.#damaged.has(server);
-    this.#backups.set(server, { branch, isDamaged });
+    return { branch, isDamaged };
   }
 
   /** The server's disk has the last backup of `from`, or is empty. */
   replaced(server: string, from?: string): void {
-    const { branch, isDamaged = false } = (from === undefined ? undefined : this.#backups.get(from)) ?? {};
+    this.#replace(server, from === undefined ? undefined : this.#backups.get(from));
+  }
+
+  dataUnmounted(server: string): void {
+    const backup = this.#backupOf(server);
+    this.#unmounted.set(server, backup);
+    this.#replace(server, { ...backup, isDamaged: true });
+  }
+
+  dataMounted(server: string): void {
+    this.#replace(server, this.#unmounted.get(server));
+  }
+
+  #replace(server: string, backup: Backup | undefined): void {
+    const { branch, isDamaged = false } = backup ?? {};
     this.#zab.restart(server, branch, isDamaged);
     this.#recoveries.forget(server);
     this.#losses.noteDamage(server);

@@ -14,7 +14,7 @@ import { OPERATOR } from "../../base/names.ts";
 import { ClientHistory } from "../../workload/history.ts";
 import { checkClones, withHostNumbers } from "./clones.ts";
 import { Deployment } from "./deployment.ts";
-import type { Files } from "./files.ts";
+import type { Files, Volume } from "./files.ts";
 import { FileReader } from "./files.ts";
 import { Histories } from "./histories.ts";
 import { PROCEDURE_PREMISE } from "../../scenario/procedure.ts";
@@ -42,8 +42,8 @@ export class ProcedureRun {
   readonly marks: Marks = new Marks();
   /** Servers whose data the operator last replaced with nothing. */
   readonly emptied: Set<string> = new Set();
-  /** The logs of each server that are not mounted. */
-  readonly unmounted: Map<string, Files> = new Map();
+  /** The files of each server that are not mounted. */
+  readonly unmounted: Readonly<Record<Volume, Map<string, Files>>> = { logs: new Map(), data: new Map() };
   /** Servers that were given snapshots or logs, and have followed no leader since. */
   readonly seeded: Set<string> = new Set();
   /** A server has begun to lead with a seeded history, without one although writes had been acknowledged, or in an epoch that is over. */

@@ -5,8 +5,8 @@ import type { Report, RunOptions } from "../report.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Step } from "../../workload/steps.ts";
 import { awaitLeader, awaitReason, repeatCommand } from "./await-steps.ts";
-import type { Files } from "./files.ts";
-import { currentFiles, exchangeLogs, replaceData, withCorruptSnapshots } from "./files.ts";
+import type { Files, Volume } from "./files.ts";
+import { currentFiles, exchangeVolume, replaceData, withCorruptSnapshots } from "./files.ts";
 import { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 import { formatStep } from "../../scenario/procedure.ts";
@@ -67,9 +67,13 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
       for (const server of servers) replace(run, server, withCorruptSnapshots(filesOf(server)));
       return servers.forEach((server) => run.checks.damaged(server));
     case "unmountLogs":
-      return servers.forEach((server) => run.unmounted.set(server, mount(run, server, [])));
+    case "unmountData":
+      return servers.forEach((server) => unmount(run, server, step.op === "unmountLogs" ? "logs" : "data"));
     case "mountLogs":
-      return servers.forEach((server) => mount(run, server, run.unmounted.get(server) ?? []));
+    case "mountData":
+      return servers.forEach((server) => mount(run, server, step.op === "mountLogs" ? "logs" : "data"));
+    case "initialize":
+      return deployment.ensemble.initialize(servers);
     case "restore":
       if (step.part !== "directory") for (const server of servers) run.seeded.add(server);
       for (const server of servers)
@@ -122,9 +126,19 @@ function replace(run: ProcedureRun, server: string, files: Files): void {
   else run.emptied.delete(server);
 }
 
-/** Returns the logs that the server no longer sees. */
-function mount(run: ProcedureRun, server: string, logs: Files): Files {
-  const hidden = exchangeLogs(run.world.host(server).disk, logs);
+function unmount(run: ProcedureRun, server: string, volume: Volume): void {
+  run.unmounted[volume].set(server, exchange(run, server, volume, []));
+  if (volume === "data") run.checks.dataUnmounted(server);
+}
+
+function mount(run: ProcedureRun, server: string, volume: Volume): void {
+  exchange(run, server, volume, run.unmounted[volume].get(server) ?? []);
+  if (volume === "data") run.checks.dataMounted(server);
+}
+
+/** Returns the files that the server no longer sees. */
+function exchange(run: ProcedureRun, server: string, volume: Volume, files: Files): Files {
+  const hidden = exchangeVolume(run.world.host(server).disk, volume, files);
   run.truth.reread(server, true);
   run.histories.forgetDisk(server);
   run.checks.damaged(server);
