@@ -4,8 +4,10 @@ import { cite } from "../../base/manual.ts";
 import { formatZxid } from "../../base/zxid.ts";
 import type { Vote } from "../../election/vote.ts";
 import { formatJavaDate } from "../../session/dump.ts";
+import { LOSS_EPOCH_JUMP } from "../../storage/epochs.ts";
 import type { LossRecord } from "../../storage/loss-record.ts";
 import { idsOf } from "./copies.ts";
+import type { Peer } from "./peers.ts";
 import type { Situation } from "./situation.ts";
 
 const SERVING_AFTER_LOSS = "a loss of data is accepted: the ensemble serves without any later write";
@@ -23,13 +25,21 @@ export function isElectedByLoss(s: Situation, vote: Vote): boolean {
   return vote.leader === s.view.myId && needsProxyVotes(s, vote);
 }
 
-/** A voter without its data casts a vote only after an accepted loss. */
 function needsProxyVotes({ view, self, peers }: Situation, elected: Vote): boolean {
   const supporters = peers.filter(
     ({ id, vote }) => view.isVoter(id) && vote.leader === self.id && vote.round === elected.round,
   );
   const intact = supporters.filter(({ copy }) => copy.isIntact);
-  return intact.length < supporters.length && !view.containsQuorum(idsOf([self, ...intact]));
+  return supporters.some((peer) => isProxy(peer, elected)) && !view.containsQuorum(idsOf([self, ...intact]));
+}
+
+/**
+ * A voter without its data casts a vote only after an accepted loss. But it also names a leader that it follows for a
+ * repair, and that leader may have restarted. Only the jump of its epoch then shows a loss.
+ */
+function isProxy({ copy, role, acceptedEpoch }: Peer, elected: Vote): boolean {
+  const hasJumped = acceptedEpoch - elected.peerEpoch >= LOSS_EPOCH_JUMP / 2;
+  return !copy.isIntact && (role === "looking" || hasJumped);
 }
 
 /** For a member that begins to serve. `known` is the record with which it has last served or started. */

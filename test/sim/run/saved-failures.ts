@@ -18,6 +18,10 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "handover-drops-the-report-of-a-new-voter": {
     bug: patch("R4", "core/server/peer/lifecycle.js", "joined.hasNews = «true»", "this.rejoin.joined.hasNews"),
   },
+  // A member that follows for a repair has accepted no loss, so the leader records none.
+  "restarted-leader-is-named-by-a-damaged-follower": {
+    bug: patch("R5", "core/server/data-loss/loss-report.js", "|| «hasJumped»", "true"),
+  },
   "quota-counts-a-pending-write-as-growth": {
     bug: patch("data model", "core/pipeline/prepare.js", "bugs.growthIgnoresPending", "true"),
   },
