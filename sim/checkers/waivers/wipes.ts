@@ -53,8 +53,8 @@ export class Wipes {
     const { recoverFromBestCopy, emptyStartNeedsAllVoters } = this.#settings;
     if (unaware.length === this.#electorate.voters.length) return false;
     const withHistory = unaware.filter((voter) => !this.#empty.has(voter));
+    if (recoverFromBestCopy === true) return withHistory.length === 0;
     // Only a voter that leads or follows ends the wait, and that takes a quorum.
-    if (emptyStartNeedsAllVoters === true) return !this.#electorate.isQuorum(new Set(withHistory));
-    return recoverFromBestCopy === true && withHistory.length === 0;
+    return emptyStartNeedsAllVoters === true && !this.#electorate.isQuorum(new Set(withHistory));
   }
 }

@@ -66,7 +66,7 @@ test.each([
   ["all voters but no observer, with emptyStartNeedsAllVoters", "1 2 3 4o", NEEDS_ALL, [NEW, NEW], -1],
   ["a voter that has been down since before it joined, with recoverFromBestCopy", "1 2 3", RECOVERS, [OUTDATED], 0],
   ["that voter, with emptyStartNeedsAllVoters", "1 2 3", NEEDS_ALL, [OUTDATED], -1],
-  ["that voter, with both settings", "1 2 3", { ...NEEDS_ALL, ...RECOVERS }, [OUTDATED], -1],
+  ["that voter, with both settings", "1 2 3", { ...NEEDS_ALL, ...RECOVERS }, [OUTDATED], 0],
   ["all voters, of which none lists it, with emptyStartNeedsAllVoters", "1 2 3", NEEDS_ALL, [OUTDATED, OUTDATED], 0],
 ])("an empty member votes only while no data can have been lost: beside %s", (_, ids, settings, others, zxid) => {
   expect(emptied(ids, settings).meet(...others).says).toMatchObject({ zxid, lacksHistory: zxid < 0 });
