@@ -22,7 +22,7 @@ import type { ServerState } from "../pipeline/state.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { Word } from "../protocol/words.ts";
 import { SessionTracker } from "../session/tracker.ts";
-import { startFailure } from "../storage/damage.ts";
+import { NO_DATABASE, startFailure } from "../storage/damage.ts";
 import type { RunningJob } from "../storage/disk-runner.ts";
 import { StorageError, verifyRunning } from "../storage/disk-runner.ts";
 import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
@@ -442,9 +442,6 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
 }
 
 const NO_WRITES = "the server takes no writes now";
-const NO_DATABASE =
-  "there is no database in the data directory and db.autocreate is false; " +
-  "put the data there, or create the empty file `initialize` in the log directory to begin with none";
 
 /** Deletes the ephemerals of sessions that no longer exist. No txn is needed, since there is no other server. */
 function closeDeadSessions(cx: Context, sessions: SessionTracker, tree: DataTree): void {

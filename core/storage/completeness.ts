@@ -6,7 +6,7 @@
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf, formatZxid, nextZxid, packZxid, ZXID_ZERO } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { DamageError, GapInMarksOnly } from "./damage.ts";
+import { CHECK_MOUNTS, DamageError, GapInMarksOnly } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain } from "./disk-runner.ts";
 import { storedCurrentEpoch } from "./epochs.ts";
@@ -64,7 +64,9 @@ function* checkEmpty(io: DiskIo, config: ServerConfig, { data }: Layout): DiskJo
   // ZooKeeper 3.4 wrote no first snapshot. Every server that writes a lineage does.
   if (config.snapshotTrustEmpty && (yield* Lineage.spansIn(io, data)).length === 0) return;
   if ((yield* storedCurrentEpoch(io)) > 0)
-    throw new DamageError("there is no snapshot and no log, but currentEpoch shows that this server had a history");
+    throw new DamageError(
+      `there is no snapshot and no log, but currentEpoch shows that this server had a history. First ${CHECK_MOUNTS}`,
+    );
 }
 
 /** With `snapshot.trust.empty`, logs without a snapshot must begin with the first txn of the history. */
@@ -75,7 +77,8 @@ function checkBeginning(config: ServerConfig, marks: readonly Mark[], spans: Spa
   if (beginsEpoch && !hasEarlierMark && !hasTxnsBetween(spans, ZXID_ZERO, first, initialCounter)) return;
   throw new DamageError(
     `transactions are missing: the logs begin with ${formatZxid(first)}, and no snapshot in ` +
-      `${displayName(SNAPSHOT_DIRECTORY, config.description)} has the earlier ones. Put the snapshots back`,
+      `${displayName(SNAPSHOT_DIRECTORY, config.description)} has the earlier ones. ` +
+      `First ${CHECK_MOUNTS}. If they are, put the snapshots back`,
   );
 }
 

@@ -30,6 +30,9 @@ export class GapBetweenLogs extends DamageError {}
 /** Only a single server's marks show a gap, and the digests after it match. A salvage gives up marks, and no txn. */
 export class GapInMarksOnly extends DamageError {}
 
+/** The first advice wherever data is missing: an empty mount point looks like a new or an emptied directory. */
+export const CHECK_MOUNTS = "check that the volumes of dataDir and dataLogDir are mounted";
+
 const DAMAGE_ADVICE =
   'Run "vivarium data repair" with the zoo.cfg or data directory of this server: it says what it would do, and asks before it changes anything';
 
@@ -37,6 +40,11 @@ const DAMAGE_ADVICE =
 export function startFailure(error: StorageError): string {
   return error instanceof DamageError ? `${error.message}. ${DAMAGE_ADVICE}` : error.message;
 }
+
+/** Why a standalone server with `db.autocreate=false` does not start without data. */
+export const NO_DATABASE: string =
+  `there is no database, and db.autocreate is false. First ${CHECK_MOUNTS}. If the data is lost, restore a backup. ` +
+  "Only if this server never had data, create the empty file `initialize` in dataDir, and start it";
 
 /** Between a log's name and an offset, in the message by which an operator cuts it. */
 export const DAMAGED_AT = "is damaged at offset";

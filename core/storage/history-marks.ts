@@ -19,7 +19,7 @@ import type { Context, DiskOp, FileEntry, FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { formatZxid, parseZxidHex, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import type { ServerConfig, ServerDescription } from "../config.ts";
-import { DamageError } from "./damage.ts";
+import { CHECK_MOUNTS, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
 import {
@@ -82,10 +82,11 @@ export function checkMarks(
   );
   const advice =
     snapshotsIn(data).length === 0
-      ? `Check that its snapshots are in ${snapshotDirectory}, and its logs in ${logDirectory}`
-      : `Check that its logs are in ${logDirectory}, and were not copied before its dataDir`;
+      ? `Then check that its snapshots are in ${snapshotDirectory}, and its logs in ${logDirectory}`
+      : `Then check that its logs are in ${logDirectory}, and were not copied before its dataDir`;
   throw new UnmetMarks(
-    `transactions are missing: the history ends with ${formatZxid(last)}, but this server ${had}. ${advice}`,
+    `transactions are missing: the history ends with ${formatZxid(last)}, but this server ${had}. ` +
+      `First ${CHECK_MOUNTS}. ${advice}`,
     { kind: "files", files: unmet.map(({ file }) => file) },
     last,
   );

@@ -21,7 +21,7 @@ import { NO_LISTENER } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { hasChangeAfter } from "../tree/data-age.ts";
-import { DAMAGED_AT, DamageError, GapBetweenLogs } from "./damage.ts";
+import { CHECK_MOUNTS, DAMAGED_AT, DamageError, GapBetweenLogs } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, displayName, isCompressedLog, largerThanAllowed, snapshotAfter } from "./files.ts";
@@ -351,7 +351,8 @@ export class LogReplay {
     const mayBeWhole = counterOf(first) === 1 && epochOf(first) <= 1;
     return new DamageError(
       `${this.#name()} holds transactions (${formatZxid(first)} is the first), but there is no snapshot in ` +
-        `${displayName(SNAPSHOT_DIRECTORY, description)} that they could follow on. Put the snapshots back` +
+        `${displayName(SNAPSHOT_DIRECTORY, description)} that they could follow on. ` +
+        `First ${CHECK_MOUNTS}. If they are, put the snapshots back` +
         (mayBeWhole
           ? "; or, if this is the first log that the server ever wrote, set snapshot.trust.empty=true until the server has written a snapshot"
           : ""),

@@ -9,6 +9,7 @@ import type { Zxid } from "../../core/base/zxid.ts";
 import { epochOf } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { FUZZY_END_UNKNOWN } from "../../core/storage/log-replay.ts";
+import { NO_DATABASE } from "../../core/storage/damage.ts";
 import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
 import { DiskRunner, StorageError } from "../../core/storage/disk-runner.ts";
 import { Epochs } from "../../core/storage/epochs.ts";
@@ -100,8 +101,7 @@ export function tryStart(
   }
   const result = runJobReadOnly(config, job, { facts: collecting(warnings), changes });
   if (result instanceof StorageError) return result;
-  if (result.lastZxid < 0 && ensemble === undefined)
-    return new StorageError("there is no database, and db.autocreate is false");
+  if (result.lastZxid < 0 && ensemble === undefined) return new StorageError(NO_DATABASE);
   return outlookOf(result, warnings);
 }
 

@@ -306,7 +306,7 @@ test("recovery: logs that start mid-history are reported as damage, without sugg
   const { file } = keeper.snapshot();
   keeper.createDurably("/later");
   for (const name of [SNAPSHOT_0, LOG_1, file]) keeper.disk.delete(name);
-  expect(fatal(keeper.disk)).toMatch(/Put the snapshots back\. Run "vivarium data repair"/);
+  expect(fatal(keeper.disk)).toMatch(/are mounted\. If they are, put the snapshots back\. Run "vivarium data repair"/);
   expect(fatal(keeper.disk, configWith({ snapshotTrustEmpty: true }))).toContain("0x5 comes after 0x0");
   expect(fatal(keeper.disk, configWith({ snapshotTrustEmpty: true, digestEnabled: false }))).toContain(
     "the logs begin with 0x5",

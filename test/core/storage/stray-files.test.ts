@@ -82,7 +82,7 @@ function laterForeignLog(): Uint8Array {
 
 test("misplaced files: the error does not suggest a backup copy for lost snapshots, or to an empty member", () => {
   const lost = without(nineTxns(), "snapshot").set("data/snapshot.20260105", BACKUP);
-  expect(startAsAdvised(lost)).toContain("Put the snapshots back");
+  expect(startAsAdvised(lost)).toContain("put the snapshots back");
   const member = { ...CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG };
   expect(startAsAdvised(new Map([["data/snapshot.3", BACKUP]]), member)).toContain("a copy, another history");
 });
