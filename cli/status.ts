@@ -20,7 +20,7 @@ import { readTextFile } from "../net/system/read-file.ts";
 import { detailOf } from "../net/host/connection.ts";
 import { StartError } from "../net/system/start-error.ts";
 import { serverName } from "../net/tls/server-name.ts";
-import { UnlistedServerError } from "../net/config/server-id.ts";
+import { MissingServerIdError, UnlistedServerError } from "../net/config/server-id.ts";
 
 /** The timeout of Apache's FourLetterWordMain. */
 const TIMEOUT_MS = 5000;
@@ -45,6 +45,8 @@ interface Target {
   readonly isSecure: boolean;
   /** Its zoo.cfg, if the server asks for a certificate. */
   readonly storesFrom?: string | undefined;
+  /** The error with which the server would not start, if its `myid` is missing. */
+  readonly missingId?: string | undefined;
 }
 
 export function register(command: Command): void {
@@ -84,6 +86,7 @@ async function printStatus(target: Target): Promise<boolean> {
     return true;
   } catch (error) {
     printError(detailOf(error as Error));
+    if (answer === "" && target.missingId !== undefined) printError(target.missingId);
     if (answer.includes("not currently serving"))
       printError(
         "the server is running, but it is not serving clients; for scripts, zkServer.sh's line for that follows",
@@ -137,8 +140,9 @@ function targetIn(file: string): Target | undefined {
       );
       config = earlier?.config;
     }
+    const missingId = findings.caught.find((error) => error instanceof MissingServerIdError)?.message;
     if (config?.clientPort !== undefined)
-      return { host: config.clientPortAddress ?? "localhost", port: config.clientPort, isSecure: false };
+      return { host: config.clientPortAddress ?? "localhost", port: config.clientPort, isSecure: false, missingId };
     if (config?.secureClientPort !== undefined) {
       const storesFrom = (config.tls!.clientAuth ?? "need") === "need" ? file : undefined;
       return {
@@ -146,6 +150,7 @@ function targetIn(file: string): Target | undefined {
         port: config.secureClientPort,
         isSecure: true,
         storesFrom,
+        missingId,
       };
     }
     findings.messages("error").forEach(printError);

@@ -1,12 +1,19 @@
 /** The configurations that reconfigurations have replaced. Only they have the line of a member that is not listed now. */
 import fs from "node:fs";
 import path from "node:path";
+import { printable } from "../../core/base/printable.ts";
 import { readTextFile } from "../system/read-file.ts";
+import { parseProperties } from "./properties.ts";
 
 export interface EarlierConfig {
   readonly file: string;
   /** As a whole zoo.cfg. */
   readonly text: string;
+}
+
+export interface EarlierLine {
+  readonly file: string;
+  readonly line: string;
 }
 
 /** From `zoo.cfg.bak` and `zoo.cfg.dynamic*` beside `file`, whose text is `current`. The newest comes first. */
@@ -25,4 +32,15 @@ export function earlierConfigs(file: string, current: string): EarlierConfig[] {
   } catch {
     return [];
   }
+}
+
+/** The newest `server.N` line for `serverId` in the earlier configurations of `file`. */
+export function earlierMemberLine(file: string, serverId: number): EarlierLine | undefined {
+  for (const earlier of earlierConfigs(file, "")) {
+    const read = parseProperties(earlier.text);
+    if (read.kind === "malformed") continue;
+    const found = read.properties.findLast(({ key }) => Number(/^server\.(\d+)$/.exec(key)?.[1]) === serverId);
+    if (found !== undefined) return { file: earlier.file, line: printable(`${found.key}=${found.value}`) };
+  }
+  return undefined;
 }

@@ -2,20 +2,23 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Address } from "../../core/actor.ts";
+import { cite } from "../../core/base/manual.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
 import type { ConfigError, Member } from "../../core/quorum/config-text.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
+import { CHECK_MOUNTS } from "../../core/storage/damage.ts";
+import { earlierMemberLine } from "./earlier.ts";
 import { CLIENT_TLS, missingTrust, QUORUM_TLS } from "./rows.ts";
 import type { ConfigDraft } from "./rows.ts";
 import { addressProblems, misreadLine, mistakeIn } from "./member-lines.ts";
 import { parseProperties } from "./properties.ts";
 import { describeSystemError } from "../system/system-error.ts";
 import { decodeText } from "../system/read-file.ts";
-import { ExitCode, StartError } from "../system/start-error.ts";
+import { ExitCode } from "../system/start-error.ts";
 import { isWindowsPath, shellQuote } from "../../core/base/printable.ts";
 import { splitAddress } from "../host/tcp.ts";
 import type { TlsSettings } from "../tls/settings.ts";
-import { readServerId, UnlistedServerError } from "./server-id.ts";
+import { MissingServerIdError, readServerId, UnlistedServerError } from "./server-id.ts";
 
 /** The network and file settings of a member of an ensemble. Its protocol settings are in core's EnsembleConfig. */
 export interface QuorumPorts {
@@ -65,7 +68,7 @@ export interface ConfigSource {
 const TLS_PORTS_NOTE =
   "with reconfigEnabled, every member must understand TLS ports in member lines; Apache 3.9 and Vivarium before 0.3.0 do not";
 
-/** Reads the member list, if any, and `myid`, and fills in the client port. Throws {@link StartError}. */
+/** Reads the member list, if any, and `myid`, and fills in the client port. Throws `StartError`. */
 export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir: string): Membership | undefined {
   const found = readMembers(draft, source);
   if (found === undefined) {
@@ -243,19 +246,38 @@ function ownMember(
       config.members.size === 1
         ? create
         : "create that file with the N of the server.N line that has this server's own address and ports";
-    throw new StartError(
-      `${source.where(key)}: which of the servers ${ids} this is must be in ${file}; ${advice}`,
+    throw new MissingServerIdError(
+      `${source.where(key)}: which of the servers ${ids} this is must be in ${file}. First ${CHECK_MOUNTS}. ` +
+        `If they are, ${advice}`,
       ExitCode.invocation,
     );
   }
   const own = config.members.get(serverId);
   if (own === undefined) {
     throw new UnlistedServerError(
-      `${file}:1: ${serverId} is none of the servers ${ids} of ${source.where(key)}`,
+      `${file}:1: ${serverId} is none of the servers ${ids} of ${source.where(key)}. ` +
+        adviceIfUnlisted(serverId, key, source),
       ExitCode.invocation,
     );
   }
   return own;
+}
+
+/**
+ * A server that waits for a reconfig to add it stores the leader's list, which lacks it. Its line then survives only in
+ * an earlier file. That file also has the lines of other servers, so only the address shows whether `myid` is right.
+ */
+function adviceIfUnlisted(serverId: number, key: string, { file }: ConfigSource): string {
+  const checkId = "First check that myid has the N of the server.N line with this server's own address and ports";
+  if (key !== "dynamicConfigFile" || file === undefined)
+    return `${checkId}. If it has no line, see ${cite("membership")}`;
+  const earlier = earlierMemberLine(file, serverId);
+  if (earlier === undefined) return `${checkId}. If it has no line, see ${cite("reconfig")}`;
+  return (
+    `${checkId}. ${earlier.file} has the line "${earlier.line}". Only if that is this server's own line, and ` +
+    `a reconfig is adding it or has just added it, edit ${file}: replace the dynamicConfigFile line with the lines ` +
+    "of the file that it names, and add the quoted line. Then start the server. If a reconfig has removed it, leave it stopped"
+  );
 }
 
 /** The client addresses in the `server.N` line take precedence; their keys may repeat them. Java: setupClientPort. */

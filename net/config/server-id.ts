@@ -25,5 +25,8 @@ export function readServerId(dataDir: string): number | undefined {
   );
 }
 
+/** A member has no `myid`. */
+export class MissingServerIdError extends StartError {}
+
 /** The list of members lacks the id in `myid`. */
 export class UnlistedServerError extends StartError {}

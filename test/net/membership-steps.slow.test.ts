@@ -148,6 +148,58 @@ describe.each(["restarts", "reconfig"] as const)("changing members by %s", (meth
   });
 });
 
+describe("a voter that crashes before it has stored the reconfig that adds it", () => {
+  /** Its files are as at a crash just after the commit: zoo.cfg names the leader's earlier list. */
+  async function crashed(count: number): Promise<{ members: Member[]; added: Member }> {
+    const members: Member[] = [];
+    while (members.length <= count) members.push(await new Member(members.length + 1, RECONFIG).takeNewAddress());
+    const added = members.at(-1)!;
+    const old = members.slice(0, -1);
+    await startAll(old.map((member) => member.configure(old)));
+    const zk = await old[0]!.connect();
+    await zk.create("/kept", null);
+    await zk.close();
+    await added.serve(members);
+    await eventually(() => expect(fs.readFileSync(added.file, "utf8")).toContain("dynamicConfigFile"));
+    const earlier = fs.readFileSync(added.file);
+    await reconfig(members, added);
+    await added.server.kill();
+    added.write("zoo.cfg", earlier);
+    return { members, added };
+  }
+
+  async function refusalOf(member: Member): Promise<string> {
+    const { message } = await member.start().catch((error) => error);
+    const { findings } = await diagnose(member.file, {});
+    expect(findings.filter(({ severity }) => severity === "error").map((each) => each.message)).toEqual([message]);
+    return message;
+  }
+
+  // The second of two voters is needed for a quorum.
+  test.each([1, 2])("serves after the advised edit, beside %i", async (count) => {
+    const { members, added } = await crashed(count);
+    added.withId(9);
+    expect(await refusalOf(added)).toMatch(/First check that myid has [^"]*\. If it has no line, see "Add or remove/);
+
+    const advice = await refusalOf(added.withId(added.id));
+    expect(advice).toMatch(
+      /First check that myid has .* Only if that is this server's own line, .* replace the dynamicConfigFile line/,
+    );
+    const quoted = /has the line "(.*?)"/.exec(advice)![1];
+    expect(quoted).toBe(added.line);
+    const edited = fs
+      .readFileSync(added.file, "utf8")
+      .replace(
+        /^dynamicConfigFile=(.*)$/m,
+        (_, file) => `${fs.readFileSync(file.replaceAll("\\\\", "\\"), "utf8")}${quoted}`,
+      );
+    added.write("zoo.cfg", edited);
+    expect((await diagnose(added.file, {})).ok).toBe(true);
+    await added.start();
+    await expectServed(members);
+  });
+});
+
 test("doctor passes beside a running member, with the findings that upgrading.md shows", async () => {
   const withoutNumbers = (line: string): string => line.replaceAll(/0x[\da-f]+|\d+/g, "N");
   const shown = readPage("docs/operate/upgrading.md").match(/(note|warning) +zoo\.cfg.*/g)!;

@@ -126,19 +126,19 @@ test("a missing ensemble setting is named in the error", () => {
   expect(complaint(["syncLimit=5", ...THREE])).toBe("zoo.cfg: initLimit: is missing; write e.g. initLimit=10");
   expect(complaint(["initLimit=10", ...THREE])).toBe("zoo.cfg: syncLimit: is missing; write e.g. syncLimit=5");
   expect(complaint([...LIMITS, ...THREE], { myid: "" })).toBe(
-    "zoo.cfg:4: server.1: which of the servers 1, 2, 3 this is must be in PLACE/data/myid; create that file with the N of the server.N line that has this server's own address and ports",
+    "zoo.cfg:4: server.1: which of the servers 1, 2, 3 this is must be in PLACE/data/myid. First check that the volumes of dataDir and dataLogDir are mounted. If they are, create that file with the N of the server.N line that has this server's own address and ports",
   );
   expect(complaint([...LIMITS, "standaloneEnabled=false", THREE[1]!], { myid: "" })).toContain(
     process.platform === "win32"
-      ? "; create that file with the text 2"
-      : "; write mkdir -p 'PLACE/data' && echo 2 > 'PLACE/data/myid'",
+      ? "If they are, create that file with the text 2"
+      : "If they are, write mkdir -p 'PLACE/data' && echo 2 > 'PLACE/data/myid'",
   );
   expect(complaint([...LIMITS, ...THREE], { myid: "-1" })).toContain("which of the servers 1, 2, 3 this is must be in");
   expect(complaint([...LIMITS, ...THREE], { myid: "two" })).toBe(
     'PLACE/data/myid:1: "two" is not a server id: expected the N of this server\'s server.N line',
   );
   expect(complaint([...LIMITS, ...THREE], { myid: "4\n" })).toBe(
-    "PLACE/data/myid:1: 4 is none of the servers 1, 2, 3 of zoo.cfg:4: server.1",
+    "PLACE/data/myid:1: 4 is none of the servers 1, 2, 3 of zoo.cfg:4: server.1. First check that myid has the N of the server.N line with this server's own address and ports. If it has no line, see docs/operate/membership.md",
   );
   expect(complaint(["standaloneEnabled=false"])).toMatch(/^zoo\.cfg:2: standaloneEnabled: false needs members; add/);
 });
