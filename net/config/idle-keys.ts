@@ -72,6 +72,12 @@ function rulesFor(draft: ConfigDraft, { server, tls, ensemble, admin, metrics, a
       "metricsProvider.ssl.need.client.auth=true",
     ),
     needs(/^log\.dir$/, audit, "audit.enable=true"),
+    [
+      /^emptyStartNeedsAllVoters$/,
+      draft.ensemble.recoverFromBestCopy === true,
+      "recoverFromBestCopy=true takes precedence, and can give up acknowledged writes without an operator; remove that setting",
+      "warning",
+    ],
     needs(/^localSessionsUpgradingEnabled$/, draft.ensemble.localSessionsEnabled, "localSessionsEnabled=true"),
     needs(/^emulate353TTLNodes$/, server.extendedTypesEnabled, "extendedTypesEnabled=true"),
     needs(/^largeRequestMaxBytes$/, server.largeRequestThreshold >= 0, "largeRequestThreshold"),

@@ -125,3 +125,15 @@ test.each([
 test("idle keys: a misspelt key in a family that is otherwise ignored gets a warning", () => {
   expect(warningsOf(...THREE, "quorum.auth.enableSASL=true")).toContain("did you mean quorum.auth.enableSasl?");
 });
+
+test("emptyStartNeedsAllVoters: a standalone server, and recoverFromBestCopy, make it idle", () => {
+  expect(readConfigFile(siteWith("emptyStartNeedsAllVoters=true").file).notes).toContain(
+    "zoo.cfg:8: emptyStartNeedsAllVoters has no effect: only an ensemble uses it",
+  );
+  for (const line of ["emptyStartNeedsAllVoters=true", "emptyStartNeedsAllVoters=false"]) {
+    expect(warningsOf(...THREE, line, "recoverFromBestCopy=true")).toContain(
+      "emptyStartNeedsAllVoters has no effect: recoverFromBestCopy=true takes precedence, and can give up acknowledged writes",
+    );
+    expect(warningsOf(...THREE, line, "recoverFromBestCopy=false")).toBe("");
+  }
+});
