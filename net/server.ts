@@ -15,13 +15,17 @@ import type { Facts } from "../core/actor.ts";
 import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 import { configFromSettings, readConfigFile } from "./config/file.ts";
 import type { ServeConfig, Settings } from "./config/file.ts";
+import { Findings } from "./config/findings.ts";
+import { readServerId } from "./config/server-id.ts";
 import { openDirectories } from "./directories/data-directory.ts";
+import { logMissingData } from "./directories/no-data.ts";
 import type { Halt } from "./host/host.ts";
 import { openEndpoints } from "./http/endpoints.ts";
 import { Instance } from "./server/instance.ts";
 import { factsOf } from "./logging/plain-logger.ts";
 import type { PlainLogger } from "./logging/plain-logger.ts";
 import { logBinding, portsOf } from "./server/listeners.ts";
+import { release } from "./monitoring/description.ts";
 import { ExitCode } from "./system/start-error.ts";
 import { asConfigError, asStartError } from "./system/system-error.ts";
 import { volumeWarnings } from "./directories/volume-size.ts";
@@ -81,6 +85,7 @@ export async function startServer(
 async function start(serve: ServeConfig, options: StartOptions): Promise<RunningServer> {
   warnOfUnknownOptions("startServer", options, { facts: true, logger: true });
   const facts = factsOf(options.logger, options.facts);
+  logIdentity(serve, facts);
   for (const note of serve.notes) facts.log("info", note);
   for (const warning of serve.warnings) facts.log("warn", warning);
   const ports = await portsOf(serve, facts.log.bind(facts));
@@ -92,6 +97,7 @@ async function start(serve: ServeConfig, options: StartOptions): Promise<Running
   const instance = new Instance({ ...serve, server: { ...serve.server, serverId, audit } }, ports, facts);
   try {
     for (const warning of [...directories.warnings, ...(await volumeWarnings(serve))]) facts.log("warn", warning);
+    logMissingData(serve, facts);
     await instance.start(directories.files);
   } catch (error) {
     audit?.serverEvent("serverStart", "failure");
@@ -130,6 +136,13 @@ async function start(serve: ServeConfig, options: StartOptions): Promise<Running
       return halted;
     },
   };
+}
+
+/** Comes before any step that can fail, so that the log of a failed start has it too. */
+function logIdentity({ ensemble, server, dataDir }: ServeConfig, facts: Facts): void {
+  // A standalone server needs no myid, and an unusable one is reported when the directories are opened.
+  const serverId = ensemble === undefined ? new Findings().attempt(() => readServerId(dataDir)) : server.serverId;
+  facts.log("info", "starting", { release: release(), ...(serverId !== undefined && { serverId }) });
 }
 
 function asServeConfig(config: string | Settings | ServeConfig): ServeConfig {

@@ -31,7 +31,7 @@ export async function run(action: () => Promise<boolean>, command: string = "dat
 }
 
 export function configOf(server: string, { logDir }: LogDirOption): ServeConfig {
-  if (statOf(server).isFile()) {
+  if (statOfServerFiles(server).isFile()) {
     if (logDir !== undefined) refuse("--log-dir goes with a data directory; a zoo.cfg names its own dataLogDir");
     if (kindOfFile(server) !== undefined)
       refuse(`${server} is a data file; name its data directory, or use "vivarium data print"`);
@@ -49,8 +49,9 @@ export function configOf(server: string, { logDir }: LogDirOption): ServeConfig 
   // Without its logs a healthy history can look damaged, and a damaged one healthy.
   if (logDir === undefined && historyOf(config).logs.length === 0) {
     refuse(
-      `${server} holds no transaction log. If the logs are elsewhere, name the server's zoo.cfg, or give its dataLogDir ` +
-        "as --log-dir. If there are no logs, as in a backup of only a snapshot, give the same directory again as --log-dir.",
+      `${server} holds no transaction log. First check that the server's volumes are mounted. ` +
+        "If the logs are elsewhere, name the server's zoo.cfg, or give its dataLogDir as --log-dir. " +
+        "If there are no logs, as in a backup of only a snapshot, give the same directory again as --log-dir.",
     );
   }
   return hasEpochs(config) ? { ...config, server: { ...config.server, ensemble: DEFAULT_ENSEMBLE_CONFIG } } : config;
@@ -60,11 +61,19 @@ function requireDataDirectories(config: ServeConfig): ServeConfig {
   const missing = [config.dataDir, config.dataLogDir].find(
     (directory) => !fs.existsSync(path.join(directory, "version-2")),
   );
-  return missing === undefined ? config : refuse(`${missing} is not a data directory: it has no version-2`);
+  return missing === undefined
+    ? config
+    : refuse(`${missing} is not a data directory: it has no version-2. First check that its volume is mounted`);
 }
 
 export function statOf(file: string): fs.Stats {
   return fs.statSync(file, { throwIfNoEntry: false }) ?? refuse(`${file} does not exist`);
+}
+
+/** For a server's zoo.cfg or directory. */
+export function statOfServerFiles(file: string): fs.Stats {
+  const stats = fs.statSync(file, { throwIfNoEntry: false });
+  return stats ?? refuse(`${file} does not exist; check the name, and that its volume is mounted`);
 }
 
 export function refuse(message: string): never {

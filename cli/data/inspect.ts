@@ -1,7 +1,7 @@
 /** `vivarium data verify` and `print`. Both only read, and return whether everything is intact. */
 import fs from "node:fs";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import { startFailure } from "../../core/storage/damage.ts";
+import { CHECK_MOUNTS, startFailure } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { LogFile } from "../../core/storage/files.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
@@ -19,6 +19,8 @@ import { hex, recordLine, outliveOutput, say, snapshotRecords, txnRecord } from 
 /** Without a zoo.cfg the server's jute.maxbuffer is unknown, and a large record must not count as damage. */
 export const RECORD_BYTES_MAX: number = 256 * 1024 * 1024;
 
+export const NO_FILES: string = `There is no snapshot and no log. If this server had data, first ${CHECK_MOUNTS}.`;
+
 export async function verify(config: ServeConfig, json: boolean): Promise<boolean> {
   outliveOutput();
   const verdict = verdictOn(config);
@@ -28,6 +30,7 @@ export async function verify(config: ServeConfig, json: boolean): Promise<boolea
     for (const file of files) await say(`${file["damage"] === undefined ? "ok     " : "DAMAGED"} ${recordLine(file)}`);
     if ("error" in recovery) await say(`Recovery fails: ${recovery.error}`);
     else {
+      if (files.length === 0) await say(NO_FILES);
       const served = `${recovery.nodes} nodes at zxid ${recovery.zxid}`;
       if (recovery.loss !== undefined) await say(`DAMAGED history: ${recovery.loss}`);
       for (const warning of recovery.warnings) await say(`A start would log: ${warning}`);

@@ -13,8 +13,10 @@ import { pathOf, startConfig } from "../../net/data/read-only-host.ts";
 import type { SalvagePlan } from "../../net/data/dry-runs.ts";
 import { historyOf, planSalvage, predictStart, recoveryOf } from "../../net/data/dry-runs.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
+import { hasNoDataFiles } from "../../net/directories/no-data.ts";
 import { claimDirectory, releaseDirectory } from "../../net/system/directories.ts";
 import { confirm } from "./confirm.ts";
+import { NO_FILES } from "./inspect.ts";
 import { hex, recordLine, outliveOutput, say, txnRecord } from "./records.ts";
 
 export interface RepairOptions {
@@ -33,6 +35,7 @@ export async function repair(config: ServeConfig, hasPeers: boolean, options: Re
       locks.push(claimDirectory(directory, "the server must be stopped"));
     const { start: dryRun, loss } = predictStart(config);
     if (!(dryRun instanceof StorageError)) {
+      if (hasNoDataFiles(config)) await say(NO_FILES);
       await say(`Nothing to repair: a start recovers ${dryRun.nodes} nodes at zxid ${hex(dryRun.zxid)}.`);
       if (loss !== undefined) await say(`That start drops later writes that may have been acknowledged: ${loss}.`);
       return true;

@@ -69,8 +69,9 @@ export function checkAccess(directory: string, wasRoot = false): void {
   const asRoot = wasRoot
     ? "; root changes the owner only of data directories that a variable, the image or a read-only zoo.cfg names, and follows only its own symbolic links"
     : `, or run the container as root, which changes the owner and serves as user ${SERVER_USER}`;
+  const mountFirst = existing === inner ? "" : "first check that the right volume is mounted; if it is, ";
   throw new StartError(
-    `${closed}: ${REASONS["EACCES"]!}: its owner is user ${owner}, and the server is user ${user}; ${asOwner}` +
+    `${closed}: ${REASONS["EACCES"]!}: its owner is user ${owner}, and the server is user ${user}; ${mountFirst}${asOwner}` +
       `chown -R the volume to ${user}${asRoot}`,
     ExitCode.dataDirectory,
   );

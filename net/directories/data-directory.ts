@@ -39,6 +39,9 @@ export interface DataDirectories {
 /** A file in dataDir, while `vivarium backup seed` exchanges the server's files. */
 export const SEED_MARK = "seeding.unfinished";
 
+const NOT_WRITABLE: ReadonlySet<string | undefined> = new Set(["EACCES", "EPERM", "EROFS"]);
+const NO_VERSION_2 = "it has no version-2, so first check that its volume is mounted";
+
 /** Throws {@link StartError}. */
 export function openDirectories(config: ServeConfig): DataDirectories {
   const warnings = newLogDirWarnings(config);
@@ -148,7 +151,19 @@ export function prepareDirectory(directory: string, where: string, mayCreate: bo
     if (code === "ENOENT" && !mayCreate) {
       refuse(`${where}: ${inner} does not exist and datadir.autocreate is false; check that the volume is mounted`);
     }
-    throw unusableDirectory(directory, where, error);
+    const unusable = unusableDirectory(directory, where, error);
+    // A mount point without its volume usually belongs to root, or lies on a read-only file system.
+    if (NOT_WRITABLE.has(code) && isAbsent(inner)) unusable.message += `; ${NO_VERSION_2}`;
+    throw unusable;
+  }
+}
+
+/** False if that cannot be told. */
+function isAbsent(file: string): boolean {
+  try {
+    return fs.statSync(file, { throwIfNoEntry: false }) === undefined;
+  } catch {
+    return false;
   }
 }
 
@@ -172,7 +187,7 @@ function newLogDirWarnings({ dataDir, dataLogDir, where }: ServeConfig): string[
     return [];
   return [
     printable(
-      `${where("dataLogDir")}: is new, but dataDir has snapshots; if the logs are elsewhere, writes since the last snapshot are missing`,
+      `${where("dataLogDir")}: is new, but dataDir has snapshots; first check that its volume is mounted. If the logs are elsewhere, writes since the last snapshot are missing`,
     ),
   ];
 }

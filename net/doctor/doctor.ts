@@ -11,6 +11,7 @@ import type { Finding } from "../config/findings.ts";
 import { readTextFile } from "../system/read-file.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { checkSeedFinished, checkServerId, dataFiles, prepareDirectory } from "../directories/data-directory.ts";
+import { hasNoDataFiles, initializeWarnings } from "../directories/no-data.ts";
 import { isWritableDirectory } from "../system/directories.ts";
 import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
@@ -29,6 +30,8 @@ export interface Diagnosis {
   readonly findings: readonly (Finding & { readonly check: string })[];
 }
 
+type ServerKind = "member" | "standalone" | "unknown";
+
 const PROBE_MS = 2000;
 const TRUST_NOT_NEEDED =
   "this server has a snapshot, so remove the setting from its configuration. With it, a start may not notice that the snapshots are lost";
@@ -38,7 +41,7 @@ export async function diagnose(file: string, env: Environment, variables?: Varia
   const origin = { name: path.basename(file), file: path.resolve(file), env, variables };
   const config = checks.configuration.attempt(() => inspectConfig(readTextFile(file), origin, checks.configuration));
   if (config !== undefined) {
-    await checkData(config, checks.data);
+    await checkData(config, kindOf(config, checks.configuration), checks.data);
     checkAuditLog(config, checks.configuration);
     await checkTls(config, checks.tls);
     await checkPorts(config, checks.ports);
@@ -47,12 +50,22 @@ export async function diagnose(file: string, env: Environment, variables?: Varia
   return { ok: findings.every(({ severity }) => severity === "warning" || severity === "note"), findings };
 }
 
-async function checkData(config: ServeConfig, findings: Findings): Promise<void> {
+/** After an error in the members or in `myid`, a member's configuration has no ensemble. */
+function kindOf({ ensemble }: ServeConfig, { caught }: Findings): ServerKind {
+  if (ensemble !== undefined) return "member";
+  return caught.length === 0 ? "standalone" : "unknown";
+}
+
+async function checkData(config: ServeConfig, kind: ServerKind, findings: Findings): Promise<void> {
   const [snapshots, logs] = [path.join(config.dataDir, "version-2"), path.join(config.dataLogDir, "version-2")];
   for (const key of snapshots === logs ? (["dataDir"] as const) : (["dataLogDir", "dataDir"] as const)) {
     const [directory, where] = [path.join(config[key], "version-2"), config.where(key)];
     const willCreate = config.createDirectories && !fs.existsSync(directory);
-    if (willCreate) findings.add("warning", `${where}: ${directory} does not exist`);
+    if (willCreate)
+      findings.add(
+        "warning",
+        `${where}: ${directory} does not exist; if this server had data, first check that the volume is mounted`,
+      );
     else findings.attempt(() => prepareDirectory(config[key], where, false));
     // The lock file goes beside version-2.
     checkCreatableIn(config[key], where, findings);
@@ -65,10 +78,13 @@ async function checkData(config: ServeConfig, findings: Findings): Promise<void>
   const isUsable = findings.messages("error").length === 0;
   for (const { severity, message } of await freeSpaceFindings(config)) findings.add(severity, message);
   if (!isUsable) return;
+  // The advice for a standalone server without data would mislead a member.
+  if (kind === "unknown" && hasNoDataFiles(config)) return;
+  for (const warning of initializeWarnings(config)) findings.add("warning", warning);
   if (dataFiles(snapshots, "snapshot").length > 0 && dataFiles(logs, "log").length === 0) {
     findings.add(
       "warning",
-      `${config.where("dataLogDir")}: ${logs} holds no log; if the logs are elsewhere, writes since the last snapshot would be missing`,
+      `${config.where("dataLogDir")}: ${logs} holds no log; first check that the volume is mounted. If the logs are elsewhere, writes since the last snapshot would be missing`,
     );
   }
   // A recovery that succeeds without the setting shows that one of the snapshots loads.

@@ -13,6 +13,7 @@ import type { ServeConfig } from "../config/file.ts";
 import { Findings } from "../config/findings.ts";
 import { confirmed } from "../data/live-files.ts";
 import { runReadOnly, startConfig } from "../data/read-only-host.ts";
+import { EMPTY_DATABASE, MEMBER_WITHOUT_DATABASE } from "../directories/no-data.ts";
 import { isLocked } from "../system/directories.ts";
 
 const LEAVE_RUNNING =
@@ -61,10 +62,10 @@ function recoverOnce(config: ServeConfig): DryRun {
     recovered(zxid) {
       if (finished) return;
       finished = true;
-      findings.add(
-        "note",
-        `${where}: ${zxid === 0 ? "the database is empty" : `recovers to zxid 0x${zxid.toString(16)}`}`,
-      );
+      // A member without a database starts, and a leader can give it one.
+      if (zxid < 0) findings.add("warning", `${where}: ${MEMBER_WITHOUT_DATABASE}`);
+      else if (zxid === 0) findings.add("note", `${where}: ${EMPTY_DATABASE}`);
+      else findings.add("note", `${where}: recovers to zxid 0x${zxid.toString(16)}`);
     },
   };
   const server = startConfig(config);

@@ -34,6 +34,11 @@ export function describeServer(
   };
 }
 
+/** Vivarium's own version. */
+export function release(): string {
+  return (BUILD_STAMP ?? unstamped()).version;
+}
+
 /** `X.Y.Z-…, built on …`. Tools read the leading numbers as the ZooKeeper version. */
 function versionLine(): string {
   const { version, time } = BUILD_STAMP ?? unstamped();

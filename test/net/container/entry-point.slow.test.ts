@@ -106,5 +106,7 @@ test("a data directory of root's is refused with the remedy", async () => {
     prepareServer("/usr/conf/zoo.cfg", { ZOO_CONF_DIR: "/usr/conf", ZOO_DATA_DIR: "/usr/data" });`;
   const module = `${ROOT}/dist/net/container/start.js`;
   const { output } = await run(process.execPath, ["--input-type=module", "-e", script, module]);
-  expect(output).toMatch(/its owner is user 0, .* chown -R the volume to [1-9][^]*exitCode: 3/);
+  expect(output).toMatch(
+    /its owner is user 0, .* first check that the right volume is mounted; .*chown -R the volume to [1-9][^]*exitCode: 3/,
+  );
 });
