@@ -1,6 +1,7 @@
 /** `vivarium backup seed`: gives a stopped server the data of a backup, and sets its own files aside. */
 import { cite } from "../../core/base/manual.ts";
 import { EPOCH_MAX, epochOf } from "../../core/base/zxid.ts";
+import type { EnsembleConfig } from "../../core/config.ts";
 import { BACKUP_EPOCH_MAX } from "../../core/storage/epochs.ts";
 import type { Backup } from "../../net/backup/file.ts";
 import { filesIn, readBackupDirectory } from "../../net/backup/file.ts";
@@ -13,7 +14,7 @@ import { kindOfFile } from "../../net/data/read-files.ts";
 import { claimDirectory, prepareDirectory, releaseDirectory } from "../../net/system/directories.ts";
 import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import type { LogDirOption } from "../data/arguments.ts";
-import { refuse, statOf } from "../data/arguments.ts";
+import { refuse, statOf, statOfServerFiles } from "../data/arguments.ts";
 import { confirm } from "../data/confirm.ts";
 import { RECORD_BYTES_MAX } from "../data/inspect.ts";
 import { say } from "../data/records.ts";
@@ -37,7 +38,7 @@ export async function seedServer(file: string, source: string, options: SeedOpti
   try {
     for (const key of ["dataDir", "dataLogDir"] as const) {
       if (config.createDirectories) prepareDirectory(config[key], config.where(key));
-      else statOf(config[key]);
+      else statOfServerFiles(config[key]);
     }
     for (const volume of volumesOf(config)) locks.push(claimDirectory(volume, "the server must be stopped"));
     await describe(`${source} has`, backup);
@@ -57,13 +58,34 @@ export async function seedServer(file: string, source: string, options: SeedOpti
   } finally {
     for (const lock of locks) releaseDirectory(lock);
   }
-  await say(
-    config.ensemble === undefined
-      ? "Seeded. Start the server."
-      : "Seeded. Before you start this member, every other member must be stopped, and be empty or seeded with the " +
-          `same backup. Start the members in the order of ${cite("offlineRestore")}.`,
-  );
+  await say(`Seeded. ${nextSteps(config)}`);
   return true;
+}
+
+function nextSteps({ server }: ServeConfig): string {
+  const { ensemble, dbAutocreate } = server;
+  if (ensemble === undefined) return "Start the server.";
+  const runbook = `See ${cite("offlineRestore")}.`;
+  const reason = whyEveryVoter(ensemble, dbAutocreate);
+  if (reason === undefined) {
+    return (
+      "Before you start any member, every other member must be stopped, and be empty or seeded with the same backup. " +
+      `Start the seeded members, then only as many empty voters as a quorum needs, and the rest when those serve. ${runbook}`
+    );
+  }
+  return (
+    `Seed every voter with the same backup, because ${reason}. Before you start any member, all must be stopped, ` +
+    `every voter seeded, and any observer empty or seeded. Then start them all. ${runbook}`
+  );
+}
+
+/** Undefined if empty voters would elect this member as soon as they are a quorum with it. */
+function whyEveryVoter(ensemble: EnsembleConfig, dbAutocreate: boolean): string | undefined {
+  if (ensemble.peerType === "observer") return "this member is an observer, which cannot lead";
+  if (!dbAutocreate) return "an empty one does not vote with db.autocreate=false";
+  if (ensemble.emptyStartNeedsAllVoters === true)
+    return "an empty one waits for all voters with emptyStartNeedsAllVoters";
+  return undefined;
 }
 
 function read(source: string, { logDir }: LogDirOption, { server }: ServeConfig): Backup | Damage {

@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../../real/servers/free-port.ts";
-import { ADMIN, certificate, leaderFirst, Site, threeSites } from "../../net/site.ts";
+import { ADMIN, certificate, leaderFirst, Site, startAll, threeSites } from "../../net/site.ts";
 import { has } from "../../support/features.ts";
 import { writeOldData } from "../../support/old-data.ts";
 import { COMMAND } from "../../support/project.ts";
@@ -174,6 +174,25 @@ test("backup seed: a download under any name starts an ensemble, and verify refu
   await leaderFirst(sites.slice(0, 2));
   expect(await (await sites[1]!.connect()).exists("/saved")).toBeTruthy();
   await expectLastingAtSites(sites.slice(0, 2));
+});
+
+test("backup seed: with the production sample's settings, the ensemble serves after the advised steps", async () => {
+  const source = new Site();
+  writeOldData(source.path("old"), { logs: 1 });
+  const sites = await threeSites(["emptyStartNeedsAllVoters=true", "db.autocreate=false"]);
+  const results = await Promise.all(sites.map((site) => backup(site, "seed", "zoo.cfg", source.path("old"))));
+  expect(results[0]).toEqual(result(0, "Seeded. Seed every voter with the same backup"));
+  await startAll(sites);
+});
+
+test.each([
+  ["emptyStartNeedsAllVoters=true", "Seed every voter with the same backup, because an empty one waits for all voters"],
+  ["server.1=127.0.0.1:1:2:observer", "Seed every voter with the same backup, because this member is an observer"],
+  ["emptyStartNeedsAllVoters=false", "then only as many empty voters as a quorum needs"],
+])("backup seed: the advice for a member with %s", async (line, advice) => {
+  const site = (await threeSites([line]))[0]!;
+  writeOldData(site.path("old"), { logs: 1 });
+  expect(await backup(site, "seed", "zoo.cfg", "old")).toEqual(result(0, advice));
 });
 
 test("backup seed: it warns of a backup that leaves few epochs", async () => {
