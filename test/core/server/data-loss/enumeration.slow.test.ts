@@ -15,11 +15,10 @@ const ELSEWHERE = [
   "lostEpochs",
   "logsAppeared",
   "chosenAbsent",
-  "noData",
   "observerApart",
 ];
 /** The short size always has these volumes, which reach the rarest rows. */
-const RARE = ["empty,empty,other without data", "seeded current,older,older"];
+const RARE = ["empty,empty,empty", "empty,empty,other without data", "seeded current,older,older"];
 
 function violations(some, seen = new Set<string>()): string[] {
   return some.flatMap((combination) => {
@@ -37,7 +36,7 @@ test(
   () => {
     const seen = new Set<string>();
     expect(
-      violations([...sample(ALL, 47), ...ALL.filter(({ voters }) => RARE.includes(voters.join()))], seen).slice(0, 5),
+      violations([...sample(ALL, 97), ...ALL.filter(({ voters }) => RARE.includes(voters.join()))], seen).slice(0, 5),
     ).toEqual([]);
     const names = [RULES, WAITS, UNDETECTED].flatMap((table) => Object.keys(table));
     expect(names.filter((name) => !seen.has(name)).sort()).toEqual(ELSEWHERE.toSorted());
