@@ -141,13 +141,16 @@ export function awaitReason(run: ProcedureRun, servers: readonly string[], keeps
     !run.emptied.has(server) ||
     waitingOf(run, server)?.kind === "ensemble" ||
     run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;
-  if (!run.waitFor(() => servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server))))
-    return run.report("H5", finding`not every server waits and states a reason: ${formatStates(run, servers)}`);
-  for (const server of servers) {
-    run.told.set(server, waitingOf(run, server)!);
-    const tree = keepsAll ? run.deployment.statusOf(server)!.state?.tree : undefined;
+  const doAllWait = run.waitFor(() =>
+    servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server)),
+  );
+  for (const server of keepsAll ? servers : []) {
+    const tree = run.deployment.statusOf(server)?.state?.tree;
     if (tree !== undefined) run.histories.checkServed(tree, run.histories.acknowledged.keys(), server);
   }
+  if (!doAllWait)
+    return run.report("H5", finding`not every server waits and states a reason: ${formatStates(run, servers)}`);
+  for (const server of servers) run.told.set(server, waitingOf(run, server)!);
 }
 
 /** Only a wait for other members or for the operator. Every member that does not serve has some reason. */
