@@ -28,3 +28,8 @@ export function* removeMarkers(io: DiskIo, directories: readonly DirectoryName[]
     yield* io.must(io.cx.syncDirectory(directory));
   }
 }
+
+/** A start may have been killed between the removal and its sync. A directory that cannot be synced stops no start. */
+export function* syncEarlierRemoval(io: DiskIo): DiskJob {
+  yield* io.outcomes([DATA_ROOT, LOG_ROOT].map((directory) => io.cx.syncDirectory(directory)));
+}

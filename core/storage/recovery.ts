@@ -30,7 +30,7 @@ import type { LogFile, SnapshotFile } from "./files.ts";
 import type { History, OnTree } from "./history-reading.ts";
 import { readHistory } from "./history-reading.ts";
 import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
-import { findMarkers, removeMarkers } from "./initialize-marker.ts";
+import { findMarkers, removeMarkers, syncEarlierRemoval } from "./initialize-marker.ts";
 import { keptName, timeForKept } from "./kept-files.ts";
 import { NEXT_TAIL } from "./kept-tail.ts";
 import type { Layout } from "./listing.ts";
@@ -92,6 +92,7 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS,
   }
   yield* markComplete(io, config, files, history);
   yield* explain(UNUSABLE, removeMarkers(io, markers));
+  if (!isMarked && !config.dbAutocreate) yield* syncEarlierRemoval(io);
   return recoveredFrom(io, history);
 }
 

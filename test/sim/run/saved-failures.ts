@@ -22,6 +22,10 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "restarted-leader-is-named-by-a-damaged-follower": {
     bug: patch("R5", "core/server/data-loss/loss-report.js", "|| «hasJumped»", "true"),
   },
+  // The file must not come back after a power loss.
+  "start-is-killed-after-it-removes-initialize": {
+    bug: patch("F5", "core/storage/recovery.js", "«!isMarked» && !config.dbAutocreate", "false"),
+  },
   "quota-counts-a-pending-write-as-growth": {
     bug: patch("data model", "core/pipeline/prepare.js", "bugs.growthIgnoresPending", "true"),
   },
