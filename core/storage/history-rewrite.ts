@@ -13,6 +13,8 @@ import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
+import { lacksLogsToSetAside, lacksLogsToTruncate } from "./absent-logs.ts";
+import { CHECK_MOUNTS } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import {
@@ -253,6 +255,13 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig, listed?: Histor
   // Without its snapshot, a `keep` or a `restore` takes no file out of the history.
   if (keeps || kind === "truncate" || files.snapshots.some(({ file }) => file === snapshot))
     yield* checkNoteIsCurrent(io, text ?? "", files);
+  if (config.description.hasTwoDirectories?.() === true && when !== undefined) {
+    const lacksLogs =
+      zxid === undefined
+        ? kind === "aside" && repair === undefined && (yield* lacksLogsToSetAside(io, files))
+        : yield* lacksLogsToTruncate(io, files, zxid, Number(when));
+    if (lacksLogs) throw new StorageError(`there is no transaction log. First ${CHECK_MOUNTS}`);
+  }
   io.cx.facts.mark?.("rewriteResumed");
   io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
   if (kind === "restore") return yield* keepRestored(io, config, snapshot);

@@ -1,6 +1,6 @@
 /** What a start makes of a directory with unusual files. */
 import { expect, test } from "vitest";
-import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
+import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { displayName } from "../../../core/storage/files.ts";
 import { directorySizes } from "../../../core/storage/listing.ts";
 import { reload } from "../../../core/storage/recovery.ts";
@@ -38,6 +38,28 @@ test.each([
 ])("start: %s", (_, config, files, outcome) => {
   const expected = typeof outcome === "number" ? { lastZxid: outcome } : { fatal: expect.stringContaining(outcome) };
   expect(recover(diskOf(files), configWith(config))).toMatchObject(expected);
+});
+
+const description = { ...DEFAULT_SERVER_CONFIG.description, hasTwoDirectories: () => true };
+const TWO_VOLUMES = { ...MEMBER, description };
+const FIRST_SNAPSHOT = { "snapshot.0": OWN["data/version-2/snapshot.0"], currentEpoch: "1" };
+
+test.each([
+  ["TRUNC to the start of an epoch", { rewriting: "truncate 100000000 7", "newestLog.1": "" }],
+  ["TRUNC that has removed the marks", { rewriting: "truncate 100000000 7" }],
+  ["SNAP of another history", { rewriting: "aside snapshot.0 7", "newestLog.1": "" }],
+])("start: without its log volume, a member leaves an interrupted %s as it is", (_, files) => {
+  const disk = diskOf({ ...FIRST_SNAPSHOT, ...files });
+  const before = disk.names();
+  expect(recover(disk, configWith(TWO_VOLUMES))).toMatchObject({ fatal: expect.stringContaining("are mounted") });
+  expect(disk.names()).toEqual(before);
+});
+
+test("start: a member finishes a TRUNC that has already taken all its logs", () => {
+  const kept = { "log/version-2/truncated-7-log.1": OWN["log/version-2/log.1"] };
+  const disk = diskOf({ ...FIRST_SNAPSHOT, ...kept, rewriting: "truncate 100000000 7" });
+  expect(recover(disk, configWith(TWO_VOLUMES))).toMatchObject({ lastZxid: 0 });
+  expect(disk.text("rewriting")).toBeUndefined();
 });
 
 test("start: other files are kept without a warning, and an unfinished snapshot is not loaded", () => {
