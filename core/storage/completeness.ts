@@ -10,7 +10,7 @@ import { CHECK_MOUNTS, DamageError, GapInMarksOnly } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain } from "./disk-runner.ts";
 import { storedCurrentEpoch } from "./epochs.ts";
-import { displayName, SNAPSHOT_DIRECTORY } from "./files.ts";
+import { baseNameOf, displayName, LINEAGE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { Mark } from "./history-marks.ts";
 import { checkMarks, isGapMarked, markReached, marksIn } from "./history-marks.ts";
 import type { History } from "./history-reading.ts";
@@ -32,6 +32,7 @@ export function* checkComplete(io: DiskIo, config: ServerConfig, files: Layout, 
   if (config.forceSync !== false)
     checkMarks(config.description, files.data, files.logs, replay.emptyLogs, tree.lastProcessedZxid);
   if (isEmpty) return yield* checkEmpty(io, config, files);
+  if (loaded !== undefined) yield* checkUnmarkedLogs(io, config, files, loaded.zxid);
   if (loaded !== undefined && replay.jumps.length === 0) return;
   const spans = yield* Lineage.spansIn(io, files.data);
   const marks = marksIn(files.data);
@@ -67,6 +68,23 @@ function* checkEmpty(io: DiskIo, config: ServerConfig, { data }: Layout): DiskJo
     throw new DamageError(
       `there is no snapshot and no log, but currentEpoch shows that this server had a history. First ${CHECK_MOUNTS}`,
     );
+}
+
+/**
+ * Apache's server writes no marks, so a member with its files cannot tell whether it had logs. It takes them for missing
+ * only with `db.autocreate=false`, because a member that has logged nothing since a SNAP has none either.
+ */
+function* checkUnmarkedLogs(io: DiskIo, config: ServerConfig, { data, logs }: Layout, snapshot: Zxid): DiskJob {
+  if (config.ensemble === undefined || config.dbAutocreate || logs.length > 0) return;
+  const hasRecords = marksIn(data).length > 0 || data.some(({ name }) => name === baseNameOf(LINEAGE_FILE));
+  if (hasRecords || config.description.hasTwoDirectories?.() !== true) return;
+  if ((yield* storedCurrentEpoch(io)) === 0) return;
+  const logDirectory = displayName(LOG_DIRECTORY, config.description);
+  throw new DamageError(
+    `transactions may be missing: this server has had a leader, but there is no log in ${logDirectory}. First ${CHECK_MOUNTS}`,
+    { kind: "files", files: [] },
+    snapshot,
+  );
 }
 
 /** With `snapshot.trust.empty`, logs without a snapshot must begin with the first txn of the history. */

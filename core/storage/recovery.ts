@@ -33,6 +33,7 @@ import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
 import { findMarkers, removeMarkers, syncEarlierRemoval } from "./initialize-marker.ts";
 import { keptName, timeForKept } from "./kept-files.ts";
 import { NEXT_TAIL } from "./kept-tail.ts";
+import { Lineage } from "./lineage-file.ts";
 import type { Layout } from "./listing.ts";
 import { DATA_ROOT, LOG_ROOT, entriesOf } from "./listing.ts";
 import type { LoggedTxn } from "./log-replay.ts";
@@ -237,6 +238,8 @@ function* createDatabase(
       `${displayName(incomplete.file, config.description)} is cut short, and there is nothing else to start from`,
     );
   }
+  // Without the file, a crash in its first epoch would leave what Apache's files look like without their logs.
+  if (config.ensemble !== undefined && !config.dbAutocreate) yield* new Lineage().write(io);
   tree.lastProcessedZxid = ZXID_ZERO;
   const writer = new SnapshotWriter(tree, [], ZXID_ZERO, config);
   yield* explain(

@@ -55,6 +55,24 @@ test.each([
   expect(disk.names()).toEqual(before);
 });
 
+test.each([
+  ["misses them", { dbAutocreate: false }, {}, false],
+  ["starts with default settings", {}, {}, true],
+  ["starts with one volume", { dbAutocreate: false, description: DEFAULT_SERVER_CONFIG.description }, {}, true],
+  ["starts if it was seeded", { dbAutocreate: false }, { currentEpoch: undefined }, true],
+])("start: a member with Apache's dataDir and no logs %s", (_, config, files, starts) => {
+  const result = recover(diskOf({ ...FIRST_SNAPSHOT, ...files }), configWith({ ...TWO_VOLUMES, ...config }));
+  expect(result).toMatchObject(starts ? { lastZxid: 0 } : { fatal: expect.stringContaining("are mounted") });
+});
+
+test("start: an initialized member that has taken an epoch and logged nothing misses no log", () => {
+  const config = configWith({ ...TWO_VOLUMES, dbAutocreate: false });
+  const disk = diskOf({ "data/initialize": "" });
+  recover(disk, config);
+  disk.write("data/version-2/currentEpoch", Buffer.from("1"));
+  expect(recover(disk, config)).toMatchObject({ lastZxid: 0 });
+});
+
 test("start: a member finishes a TRUNC that has already taken all its logs", () => {
   const kept = { "log/version-2/truncated-7-log.1": OWN["log/version-2/log.1"] };
   const disk = diskOf({ ...FIRST_SNAPSHOT, ...kept, rewriting: "truncate 100000000 7" });
