@@ -78,7 +78,8 @@ export type Step = "unnoted" | "writing" | "asking" | "ready" | "finishing";
 
 /**
  * Why an empty voter does not vote:
- * - `members`: it has `emptyStartNeedsAllVoters` or `recoverFromBestCopy`, and has not heard from every member yet;
+ * - `members`: it has `emptyStartNeedsAllVoters` or `recoverFromBestCopy`, and has not heard from every member yet, or a
+ *   voter with data has left;
  * - `observers`: only observers are known to have data.
  */
 export type Hold = "members" | "observers";

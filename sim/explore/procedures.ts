@@ -193,7 +193,7 @@ function resizeStatic(draft: ProcedureDraft): Result {
   // In any other order the new members may form an ensemble of their own. With a sample, they wait for the rest.
   if (needsEmptyVoters && (draft.rarely(2) || draft.sample !== "none")) {
     draft.startInAnyOrder(servers);
-    draft.awaitLeader(servers, { keeps: "oldest" });
+    draft.awaitLeader(servers, { keeps: draft.sample === "none" ? "oldest" : "all" });
   } else draft.startQuorumFirst(kept, servers, { keeps: "all" });
   return { servers };
 }

@@ -10,9 +10,14 @@ import type { Situation } from "./situation.ts";
 export function screen(s: Situation, peer: Peer): Screened {
   if (s.member.bugs.wipedMemberVotes) return "counts";
   if (isExcluded(s, peer)) return "ignored";
-  if (peer.role === "looking") return s.hasLostVolume(peer) ? "no-history" : "counts";
+  if (peer.role === "looking") return s.hasLostVolume(peer) || votesForNothing(s, peer) ? "no-history" : "counts";
   const disturbs = peer.kind !== "apache" && s.isElecting && s.isLeaderOutdated;
   return s.member.state.step === "ready" && !disturbs ? "counts" : "ignored";
+}
+
+/** The voter with the data may only be slow, or cut off, while its connection stays open. */
+function votesForNothing(s: Situation, { vote }: Peer): boolean {
+  return vote.zxid === 0 && s.knownData !== "none";
 }
 
 /**

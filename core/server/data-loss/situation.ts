@@ -7,7 +7,7 @@ import type { QuorumView } from "../../quorum/view.ts";
 import type { Origin } from "../../storage/identity.ts";
 import { spanOf } from "../../storage/lineage.ts";
 import type { Copy, IdentifiedCopy } from "./copies.ts";
-import { areForeign, holdsData, idsOf, isIdentified } from "./copies.ts";
+import { areForeign, canLead, holdsData, idsOf, isIdentified } from "./copies.ts";
 import { reportOf } from "./own-report.ts";
 import type { Member } from "./own-state.ts";
 import { assertPossible } from "./own-state.ts";
@@ -141,6 +141,21 @@ export class Situation implements WaitFacts {
   get isDataOnObservers(): boolean {
     const holders = this.peers.filter(({ hasTxns }) => hasTxns);
     return holders.length > 0 && !holders.some(({ id }) => this.view.isVoter(id));
+  }
+
+  /**
+   * With `emptyStartNeedsAllVoters` alone, whether this empty voter has heard of a voter with txns:
+   * - `none`: it has not, so it may begin an empty ensemble;
+   * - `electable`: such a voter is connected, and can lead;
+   * - `out of reach`: each of them is absent or cannot lead.
+   */
+  get knownData(): "none" | "electable" | "out of reach" {
+    const { emptyStartNeedsAllVoters, recoverFromBestCopy, state } = this.member;
+    const applies = emptyStartNeedsAllVoters && !recoverFromBestCopy && state.startedEmpty && !this.hasAdopted;
+    const holders = applies ? idsOf(this.peers.filter(({ id, hasTxns }) => hasTxns && this.view.isVoter(id))) : [];
+    if (holders.length === 0) return "none";
+    const mayLead = (copy: Copy): boolean => holders.includes(copy.id) && copy.isIntact && canLead(this.view, copy);
+    return this.voterCopies.some(mayLead) ? "electable" : "out of reach";
   }
 
   /**

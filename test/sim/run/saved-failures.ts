@@ -26,6 +26,10 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "start-is-killed-after-it-removes-initialize": {
     bug: patch("F5", "core/storage/recovery.js", "«!isMarked» && !config.dbAutocreate", "false"),
   },
+  // Empty voters that have heard of data do not begin without it.
+  "only-voter-with-data-dies-in-its-first-epoch": {
+    bug: patch("H4", "core/server/data-loss/situation.js", "holders.length === 0", "true"),
+  },
   "quota-counts-a-pending-write-as-growth": {
     bug: patch("data model", "core/pipeline/prepare.js", "bugs.growthIgnoresPending", "true"),
   },

@@ -104,6 +104,14 @@ test.each([
   },
 );
 
+test("with emptyStartNeedsAllVoters, empty voters elect none of themselves once they have heard of data", () => {
+  const unlisted = intact(LAST, { joined: [], state: following, leader: 2 });
+  const bench = emptied("1 2 3", NEEDS_ALL).meet(NEW, unlisted).meet(NEW);
+  expect(bench.says).toMatchObject({ state: 0, leader: 1, zxid: 0 });
+  expect(bench.disconnect(3).meet(NEW).says).toMatchObject({ zxid: -1, lacksHistory: true });
+  expect(bench.meet(NEW, NEW).says.zxid, "the voter has returned without its data").toBe(0);
+});
+
 test("with recoverFromBestCopy, an empty start waits for an observer only for twice initLimit", () => {
   const bench = emptied("1 2 3 4o", { recoverFromBestCopy: true }).meet(NEW, NEW);
   expect(bench.says.zxid).toBe(-1);
