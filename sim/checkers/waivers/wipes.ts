@@ -3,7 +3,7 @@
  * includes a voter whose disk lists it as joined. After such a loss, only the checks of that voter's own disk are
  * suspended. A voter stops being empty when it writes a currentEpoch (`adopted`).
  */
-import type { EnsembleConfig } from "../../../core/config.ts";
+import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import { decodeUtf8 } from "../../../core/jute/utf8.ts";
 import { JOINED_MEMBERS } from "../../../core/server/joined-members.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
@@ -16,6 +16,8 @@ export function joinedOn(disk: Disk): string[] {
   return (decodeUtf8(bytes, 0, bytes.length).match(/\d+/g) ?? []).map((id) => nameOf(Number(id)));
 }
 
+type Settings = Partial<EnsembleConfig & ServerConfig>;
+
 export class Wipes {
   /** A voter was empty while a quorum did not know that it had ever joined. */
   isUndetectable = false;
@@ -23,9 +25,9 @@ export class Wipes {
   readonly #diskOf: (host: string) => Disk;
   /** Voters that have adopted no epoch since they lost their disks. */
   readonly #empty = new Set<string>();
-  readonly #settings: Partial<EnsembleConfig>;
+  readonly #settings: Settings;
 
-  constructor(electorate: Electorate, diskOf: (host: string) => Disk, settings: Partial<EnsembleConfig> = {}) {
+  constructor(electorate: Electorate, diskOf: (host: string) => Disk, settings: Settings = {}) {
     this.#settings = settings;
     this.#electorate = electorate;
     this.#diskOf = diskOf;
@@ -50,11 +52,13 @@ export class Wipes {
 
   /** Whether an empty voter abstains until it hears a voter that lists it, although only `unaware` voters run. */
   #waitsForWitness(unaware: readonly string[]): boolean {
-    const { recoverFromBestCopy, emptyStartNeedsAllVoters } = this.#settings;
-    if (unaware.length === this.#electorate.voters.length) return false;
+    const { recoverFromBestCopy, emptyStartNeedsAllVoters, dbAutocreate } = this.#settings;
     const withHistory = unaware.filter((voter) => !this.#empty.has(voter));
+    const mayHaveLeader = this.#electorate.isQuorum(new Set(withHistory));
+    // Without a database, it waits for a leader.
+    if (dbAutocreate === false) return !mayHaveLeader;
+    if (unaware.length === this.#electorate.voters.length) return false;
     if (recoverFromBestCopy === true) return withHistory.length === 0;
-    // Only a voter that leads or follows ends the wait, and that takes a quorum.
-    return emptyStartNeedsAllVoters === true && !this.#electorate.isQuorum(new Set(withHistory));
+    return emptyStartNeedsAllVoters === true && !mayHaveLeader;
   }
 }
