@@ -154,7 +154,9 @@ function readDynamicFile(given: string, draft: ConfigDraft, source: ConfigSource
     text = decodeText(fs.readFileSync(file));
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
-    return complain(`${file} cannot be read${isMissing ? "; correct the name" : `: ${describeSystemError(error)}`}`);
+    return complain(
+      `${file} cannot be read${isMissing ? "; first check that its volume is mounted, and otherwise correct the name" : `: ${describeSystemError(error)}`}`,
+    );
   }
   const read = parseProperties(text);
   if (read.kind === "malformed") return complain(`${file}:${read.line}: ${read.reason}`);

@@ -201,7 +201,7 @@ test("members may be in a dynamic configuration file, whose name ends in its ver
   expect(read([...lines, `dynamicConfigFile=${elsewhere}`]).server.ensemble!.members).toMatch(/\nversion=0$/);
   fs.rmSync(elsewhere);
   expect(complaint([...lines, `dynamicConfigFile=${elsewhere}`])).toBe(
-    `zoo.cfg:5: dynamicConfigFile: ${elsewhere} cannot be read; correct the name`,
+    `zoo.cfg:5: dynamicConfigFile: ${elsewhere} cannot be read; first check that its volume is mounted, and otherwise correct the name`,
   );
 });
 
