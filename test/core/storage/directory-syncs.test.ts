@@ -27,6 +27,7 @@ import { resolveLeftoverRestore } from "../../../core/storage/leftover-restore.t
 import { rewriteLost } from "../../../core/storage/lost-files/rewrite.ts";
 import { purge } from "../../../core/storage/purge.ts";
 import { recover } from "../../../core/storage/recovery.ts";
+import { RecoveryCell } from "../../../core/storage/recovery-events.ts";
 import { markRepaired, setHistoryAside } from "../../../core/storage/repair-files.ts";
 import { salvage } from "../../../core/storage/salvage.ts";
 import { planTail } from "../../../core/storage/tail-plan.ts";
@@ -79,7 +80,8 @@ function reconfigure(disk: SimStorage): void {
 }
 
 function* repair(io: DiskIo): DiskJob {
-  yield* new Repair({ config, bugs: NO_BUGS, stats: { count() {} } } as never).recover(io, { isAlone: false } as never);
+  const parts = { config, bugs: NO_BUGS, stats: { count() {} } };
+  yield* new Repair(parts, new RecoveryCell()).recover(io, { isAlone: false });
   yield* setHistoryAside(io);
   yield* markRepaired(io);
 }
@@ -110,6 +112,7 @@ const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   "start after a jump of zxids": [continued(), start],
   "first start": [plus("data/initialize", "", NONE), start],
   start: [history(), start],
+  "start with db.autocreate=false": [history(), job((io) => recover(io, { ...config, dbAutocreate: false }))],
   "torn tail": [history(), job((io) => cutTornTail(io, config.description, { file: LOG, offset: 16, end: 17 }))],
   "logs that were never synced": [
     plus("log/version-2/log.3", "\0"),
