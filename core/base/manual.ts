@@ -44,10 +44,12 @@ export const TOPICS = {
   undoLogin: { page: "docs/runbooks/undo.md", section: "Log in" },
   undoSet: { page: "docs/runbooks/undo.md", section: "Go back to an earlier state" },
   emptyPod: { page: "docs/runbooks/kubernetes.md", section: "Empty a member" },
+  lostPods: { page: "docs/runbooks/kubernetes.md", section: "Recover from a lost quorum" },
   restorePods: { page: "docs/runbooks/kubernetes.md", section: "Restore a backup" },
 
   production: { page: "docs/operate/production.md" },
   sampleConfig: { page: "docs/operate/production.md", section: "Sample zoo.cfg" },
+  newEnsemble: { page: "docs/operate/production.md", section: "Start a new ensemble" },
   containers: { page: "docs/operate/containers.md" },
   containerLogins: { page: "docs/operate/containers.md", section: "Logins" },
   security: { page: "docs/operate/security.md" },
@@ -63,6 +65,7 @@ export const TOPICS = {
   copyFiles: { page: "docs/operate/backup.md", section: "Copy the files of a running server" },
   membership: { page: "docs/operate/membership.md" },
   replaceMember: { page: "docs/operate/membership.md", section: "Replace a member" },
+  addMember: { page: "docs/operate/membership.md", section: "Add or remove a member" },
   reconfig: { page: "docs/operate/membership.md", section: "Add or remove a member by reconfig" },
 
   firstEnsemble: { page: "docs/start/first-ensemble.md" },

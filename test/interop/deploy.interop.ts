@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { readPage, sectionOf } from "../docs/pages.ts";
 import { certificate, eventually } from "../net/site.ts";
 import { fourLetterWord, freePort, Process, run, temporaryDirectory } from "./support/processes.ts";
 import { repositoryPath } from "./support/servers.ts";
@@ -150,6 +151,12 @@ test("systemd accepts the service's unit file as valid", async () => {
   expect(
     await run("systemd-analyze", ["verify", "--recursive-errors=no", repositoryPath("deploy/vivarium.service")]),
   ).toEqual({ code: 0, output: "" });
+});
+
+test("the systemd unit waits for the mounts of the sample zoo.cfg's directories", () => {
+  const directories = sectionOf("sampleConfig").text.match(/(?<=^data(Log)?Dir=).*/gm)!;
+  expect(directories).toHaveLength(2);
+  expect(readPage("deploy/vivarium.service")).toContain(`\nRequiresMountsFor=${directories.join(" ")}\n`);
 });
 
 test("the systemd unit hides the data from other users, and does not restart a server that cannot start", async () => {

@@ -88,34 +88,6 @@ function expectNothingSetAside(members: readonly Member[]): void {
   for (const member of members) expect(Object.keys(stored(member)), `member ${member.id}`).not.toContain("set-aside");
 }
 
-/** Adds or removes `member` as the page says. `after` are the members that result. */
-async function reconfig(
-  site: Deployment,
-  step: "add" | "remove",
-  member: Member,
-  after: readonly Member[],
-): Promise<void> {
-  const SERVERS = after.map(({ clientPort }) => `127.0.0.1:${clientPort}`).join();
-  if (step === "add") {
-    site.configure(member, after);
-    await site.serve(member);
-  }
-  const lines = after.map((each) => Ensemble.lineOf(each)).join();
-  const isListed = async (): Promise<boolean> => {
-    await site.attempt(step, member, { SERVERS });
-    const { output } = await site.attempt("list", member, { SERVERS });
-    return (
-      output
-        .match(/^server\..*$/gm)
-        ?.toSorted()
-        .join() === lines
-    );
-  };
-  await until(`the members are ${lines}`, isListed, TIMEOUT);
-  if (step === "remove") await site.empty(member);
-  await site.serve(...after);
-}
-
 describe("starting an ensemble from a backup", () => {
   test.each([["snapshot", 1], ...fullOnly(["snapshot", 3], ["directory", 1], ["directory", 3])] as const)(
     "a %s on %i of 3 members is served; the replaced files are kept",
@@ -162,11 +134,11 @@ describe("starting an ensemble from a backup", () => {
       const backup = await BACKUPS.directory(site, one);
       // The reconfig gets a later epoch than the first one that follows the backup.
       await site.ensemble.restart(one);
-      await reconfig(site, "add", three, site.members);
+      await site.reconfig("add", three, site.members);
       await site.empty(one, two, three);
       await site.seed(backup, [one], [two, three]);
       await site.expectServed(site.members, { kept: 20 });
-      await reconfig(site, "remove", two, [one, three]);
+      await site.reconfig("remove", two, [one, three]);
       await site.ensemble.restart(one);
       await site.expectServed([one, three], { kept: 20 });
       await expectLastingInEnsemble(site.ensemble, [one, three]);
@@ -294,8 +266,8 @@ describe("replacing members' disks", () => {
     await site.serve(one, two, three);
     await write(one, "kept", 20);
     const current = [one, two, four];
-    await reconfig(site, "add", four, site.members);
-    await reconfig(site, "remove", three, current);
+    await site.reconfig("add", four, site.members);
+    await site.reconfig("remove", three, current);
     for (const member of current) {
       await site.replaceVolumes(member);
       site.configure(member, member === four ? site.members : [one, two, three]);
@@ -355,19 +327,14 @@ describe("resizing an ensemble", () => {
       const others = after.filter((each) => each !== member);
       // One of two has no quorum.
       if (others.length > 1) await site.serve(...others);
-      const leader = await site.ensemble.leader();
-      for (const other of others.toSorted((a, b) => Number(a === leader) - Number(b === leader))) {
-        await other.stop();
-        site.configure(other, after);
-        await site.serve(other);
-      }
+      await site.relist(others, after);
     });
   });
 
   fullTest("resizing to 1, 3, 5, 3 and 1 members by reconfig loses no write", { timeout: 480_000 }, async () => {
     const site = await prepare(5, RECONFIG);
     site.configure(site.members[0], [site.members[0]]);
-    await resize(site, (step, member, after) => reconfig(site, step, member, after));
+    await resize(site, (step, member, after) => site.reconfig(step, member, after));
   });
 });
 

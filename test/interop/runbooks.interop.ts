@@ -26,6 +26,7 @@ import {
 import { Ensemble, type Member } from "./support/ensemble.ts";
 import { fourLetterWord, freePort, type Process, run, temporaryDirectory } from "./support/processes.ts";
 import { commandsOf, isExcerpt, Section, SECTIONS } from "./support/runbooks.ts";
+import { KUBERNETES, LATER, PRODUCTION } from "./support/samples.ts";
 import { repositoryPath, type Settings } from "./support/servers.ts";
 
 const STATUS = "vivarium status zoo.cfg";
@@ -424,28 +425,30 @@ shift
 ZOO_DATA_DIR=$DATA ZOO_DATA_LOG_DIR=$LOGS TMPDIR=$PWD exec "$@"
 `;
 
+function installKubectl({ ensemble }: Deployment): void {
+  fs.writeFileSync(path.join(ensemble.directory, "kubectl"), KUBECTL, { mode: 0o755 });
+}
+
+const inPod = (member: Member, more = {}) => ({
+  variables: { POD: `zookeeper-${member.id - 1}`, ZOO_CONF_DIR: path.dirname(member.configFile), IMAGE: "x", ...more },
+});
+
 runbookTest(
   test,
   "runbooks: empty a member and restore a backup on Kubernetes",
   { empty: "emptyPod", restore: "restorePods" },
   async ({ empty, restore }) => {
     const site = await running(3);
-    fs.writeFileSync(path.join(site.ensemble.directory, "kubectl"), KUBECTL, { mode: 0o755 });
+    installKubectl(site);
     const [old, two, three] = site.members;
     await old.stop();
     await site.replaceVolumes(two, three);
     await site.serve(two, three);
     await write(two, "new", 5);
+    // The manifest's settings would have prevented the second ensemble. They apply from each member's next start.
+    for (const member of site.members) site.configure(member, site.members, { ...KUBERNETES, ...LATER });
     await site.start(old);
     await awaitWait(old, /--copy.*--copy/);
-    const inPod = (member: Member, more = {}) => ({
-      variables: {
-        POD: `zookeeper-${member.id - 1}`,
-        ZOO_CONF_DIR: path.dirname(member.configFile),
-        IMAGE: "x",
-        ...more,
-      },
-    });
     expect(await empty.run(site, old, 0, { ...inPod(old), code: 1 })).toContain("Name: twoHistories");
     await empty.run(site, old, 1, inPod(old));
     await site.serve(...site.members);
@@ -471,11 +474,38 @@ runbookTest(
   },
 );
 
+runbookTest(fullTest, "runbooks: recover from a lost quorum on Kubernetes", { lost: "lostPods" }, async ({ lost }) => {
+  const site = await running(3, KUBERNETES);
+  installKubectl(site);
+  const [one, two, three] = site.members;
+  await site.replaceVolumes(two, three);
+  await Promise.all([site.start(two), site.start(three)]);
+  await awaitWait(one, /^Command: .* --copy/m);
+  await lost.run(site, one, 0);
+  const COPY = /^Command: .* --copy (\S+)/m.exec(await lost.run(site, one, 1, { ...inPod(one), code: 1 }))![1]!;
+  expect(await lost.run(site, one, 2, inPod(one, { COPY }))).toContain("this is a dry run");
+  await lost.run(site, one, 3, inPod(one, { COPY }));
+  await site.expectServed(site.members, { kept: 20 });
+});
+
+runbookTest(fullTest, "runbooks: add a second voter to a single server", { add: "addMember" }, async ({ add }) => {
+  const site = await prepare(2, PRODUCTION);
+  const [one, two] = site.members;
+  site.configure(one, []);
+  await site.initialize(one);
+  await site.serve(one);
+  await write(one, "kept", 20);
+  await add.run(site, two, 'touch "$DATA/initialize"');
+  await site.start(two);
+  await site.relist([one], site.members);
+  await site.expectServed(site.members, { kept: 20 });
+});
+
 runbookTest(
   test,
   "runbooks: the sample zoo.cfg passes doctor, serves, and can be backed up",
-  { checklist: "production", sample: "sampleConfig" },
-  async ({ checklist, sample }) => {
+  { checklist: "production", sample: "sampleConfig", first: "newEnsemble" },
+  async ({ checklist, sample, first }) => {
     const site = await prepare(3);
     for (const member of site.members) {
       const [admin, metrics] = [await freePort(), await freePort()];
@@ -491,6 +521,9 @@ runbookTest(
           return `127.0.0.1:${quorumPort}:${electionPort}`;
         });
       fs.writeFileSync(member.configFile, text);
+      fs.rmSync(member.dataDir, { recursive: true });
+      await first.run(site, member, 0);
+      await first.run(site, member, 1);
     }
     expect(await checklist.run(site, site.members[0], "vivarium doctor zoo.cfg")).toContain("Check passed");
     await site.serve(...site.members);

@@ -34,6 +34,8 @@ const BLOCKS = {
   empty: ["emptyMember", 0],
   seedFile: ["offlineRestore", 0],
   copy: ["offlineRestore", 1],
+  checkMounts: ["newEnsemble", 0],
+  initialize: ["newEnsemble", 1],
   writeId: ["replaceMember", 0],
   add: ["reconfig", 0],
   remove: ["reconfig", 1],
@@ -126,6 +128,43 @@ export class Deployment {
     await this.run("acceptLoss", member, { COPY });
   }
 
+  /** Prepares the first startup of an ensemble that has `db.autocreate=false`. */
+  async initialize(...members: readonly Member[]): Promise<void> {
+    for (const member of members) {
+      await this.run("checkMounts", member);
+      await this.run("initialize", member);
+    }
+  }
+
+  /** Adds or removes `member` as the page says. `after` are the members that result. */
+  async reconfig(step: "add" | "remove", member: Member, after: readonly Member[]): Promise<void> {
+    const SERVERS = after.map(({ clientPort }) => `127.0.0.1:${clientPort}`).join();
+    if (step === "add") {
+      this.configure(member, after);
+      await this.serve(member);
+    }
+    const lines = after.map((each) => Ensemble.lineOf(each)).join();
+    const isListed = async (): Promise<boolean> => {
+      await this.attempt(step, member, { SERVERS });
+      const { output } = await this.attempt("list", member, { SERVERS });
+      const listed = output.match(/^server\..*$/gm) ?? [];
+      return listed.toSorted().join() === lines;
+    };
+    await until(`the members are ${lines}`, isListed, TIMEOUT);
+    if (step === "remove") await this.empty(member);
+    await this.serve(...after);
+  }
+
+  /** Gives each of `members` the list `after`, and restarts it. The leader is last. */
+  async relist(members: readonly Member[], after: readonly Member[]): Promise<void> {
+    const leader = await this.ensemble.leader();
+    for (const member of members.toSorted((a, b) => Number(a === leader) - Number(b === leader))) {
+      await member.stop();
+      this.configure(member, after);
+      await this.serve(member);
+    }
+  }
+
   /** Stops the members, and then empties them. */
   async empty(...members: readonly Member[]): Promise<void> {
     await stop(...members);
@@ -141,7 +180,7 @@ export class Deployment {
     }
   }
 
-  /** Steps 2 to 4 of seeding, on empty members. */
+  /** Seeds some members, which are empty, and starts them. Then starts a quorum, and then the rest. */
   async seed(
     backup: Backup | { readonly BACKUP: string },
     seeded: readonly Member[],
