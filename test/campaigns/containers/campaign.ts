@@ -4,8 +4,8 @@
  * ~/.cache/vivarium. podman runs the image alone, and then as three pods with the manifest's command,
  * environment, security context, volumes and probes. dnsmasq serves their names. The campaign fails if the pod or its
  * container has a field that it does not know. Then podman runs the services of the manual's compose file and of twelve
- * public files that were written for other images. The manual's ensemble loses two volumes, and starts in each order.
- * Last, a tree outgrows its container's memory limit.
+ * public files that were written for other images. The manual's ensemble loses two volumes, starts in each order,
+ * and is recovered by the runbook. Last, a tree outgrows its container's memory limit.
  */
 import { join } from "node:path";
 import { temporaryDirectory } from "../../interop/support/processes.ts";

@@ -1,6 +1,7 @@
 /** Does for the services of a compose file what Compose does: names, volumes, arguments and health checks. */
 import { mkdirSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
+import { ASK_WHY } from "../../../core/protocol/words.ts";
 import { fourLetterWord, type Process, temporaryDirectory } from "../../interop/support/processes.ts";
 import { modeOf } from "../../../real/servers/four-letter-word.ts";
 import { Host } from "../network/hosts.ts";
@@ -62,7 +63,6 @@ export class Project {
     }
     const { hostname, user, entrypoint } = service;
     return [
-      ...Object.entries(service.environment).map(([name, value]) => `--env=${name}=${value}`),
       ...(service.volumes ?? []).map((volume) => `--volume=${this.#volume(volume)}`),
       hostname !== undefined && `--hostname=${hostname}`,
       user !== undefined && `--user=${user}`,
@@ -100,6 +100,7 @@ export class Member {
   readonly #host: Host;
   readonly #port: number;
   readonly #args: readonly string[];
+  #variables: Service["environment"];
   #container: Process | undefined;
 
   constructor(podman: Podman, name: string, service: Service, host: Host, port: number, args: readonly string[]) {
@@ -109,6 +110,7 @@ export class Member {
     this.#host = host;
     this.#port = port;
     this.#args = args;
+    this.#variables = service.environment;
   }
 
   get container(): Process {
@@ -119,8 +121,14 @@ export class Member {
     return `${this.#host.address}:${this.#port}`;
   }
 
+  /** They apply from the next container on. */
+  setVariables(variables: Service["environment"]): void {
+    this.#variables = { ...this.#variables, ...variables };
+  }
+
   start(): void {
-    this.#container = this.#podman.run(this.name, this.#host, this.#args);
+    const variables = Object.entries(this.#variables).map(([name, value]) => `--env=${name}=${value}`);
+    this.#container = this.#podman.run(this.name, this.#host, [...variables, ...this.#args]);
   }
 
   async stop(): Promise<void> {
@@ -137,6 +145,11 @@ export class Member {
   /** Whether the client port is open, with or without a quorum. */
   async listens(): Promise<boolean> {
     return Boolean(await fourLetterWord(this.#port, "srvr", 1000, this.#host.address));
+  }
+
+  /** Its answer to `vivarium status`, which says why it waits. */
+  async reason(): Promise<string> {
+    return (await fourLetterWord(this.#port, `srvr${ASK_WHY}`, 1000, this.#host.address)) ?? "";
   }
 
   /** Throws if the container has ended. */

@@ -91,6 +91,15 @@ export class Pod {
     );
   }
 
+  /** Runs a runbook's `kubectl exec "$POD" -- COMMAND` with these variables, and returns the output even if it fails. */
+  kubectl(line: string, variables: Readonly<Record<string, string>> = {}): Promise<string> {
+    const prefix = 'kubectl exec "$POD" -- ';
+    if (!line.startsWith(prefix)) throw new Error(`not a command in a pod: ${line}`);
+    const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
+    const script = `${line.slice(prefix.length)} || true`;
+    return this.#podman.execute("exec", this.name, "env", ...assignments, "sh", "-uc", script);
+  }
+
   async killContainer(): Promise<void> {
     await this.#podman.execute("kill", this.name);
     await this.#containers.at(-1)!.ended;

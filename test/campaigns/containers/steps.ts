@@ -1,6 +1,8 @@
 /** Runs the image alone, and then as the manifest's pods through faults. Runs under `runIsolated`. */
 import assert from "node:assert/strict";
 import { modeOf } from "../../../real/servers/four-letter-word.ts";
+import { blocksOf } from "../../docs/blocks.ts";
+import { sectionOf } from "../../docs/pages.ts";
 import { fourLetterWord } from "../../interop/support/processes.ts";
 import { until } from "../../support/until.ts";
 import { Clients } from "../network/clients.ts";
@@ -48,6 +50,22 @@ async function awaitReady(pods: readonly Pod[]): Promise<void> {
 async function leaderOf(pods: readonly Pod[]): Promise<Pod> {
   const ask = async (pod: Pod) => modeOf(await fourLetterWord(pod.port("client"), "srvr", 1000, pod.address));
   return until("a pod leads", async () => pods[(await Promise.all(pods.map(ask))).indexOf("leader")], TIMEOUT);
+}
+
+/** All pods but `survivor` get new volumes, and the runbook for pods recovers the ensemble. */
+async function loseQuorum(pods: readonly Pod[], survivor: Pod): Promise<void> {
+  const lost = pods.filter((pod) => pod !== survivor);
+  await Promise.all(pods.map((pod) => pod.delete()));
+  for (const pod of lost) pod.loseVolumes();
+  await Promise.all(lost.map((pod) => pod.create()));
+  await survivor.create();
+  const [, status, preview, accept] = blocksOf(sectionOf("lostPods").text).map(({ text }) => text);
+  const namedCopy = async () => /^Command: .* --copy (\S+)/m.exec(await survivor.kubectl(status))?.[1];
+  const COPY = await until("the pod names a copy", namedCopy, TIMEOUT);
+  assert.match(await survivor.kubectl(preview, { COPY }), /this is a dry run/);
+  for (const pod of pods) assert(!(await pod.passes(readinessProbe)), `${pod.name} is ready without an operator`);
+  assert.match(await survivor.kubectl(accept, { COPY }), /its ensemble continues from that copy/);
+  await awaitReady(pods);
 }
 
 async function runPods(pods: readonly Pod[]): Promise<Report> {
@@ -100,6 +118,10 @@ async function runPods(pods: readonly Pod[]): Promise<Report> {
   await Promise.all(pods.map((pod) => pod.create()));
   await awaitReady(pods);
   lines.push(`all pods get new addresses: all ready ${seconds(performance.now() - began)}`);
+  await clients.verify();
+
+  await loseQuorum(pods, last);
+  lines.push("two pods lose their volumes: they wait for accept-loss, and serve the third's data");
   return { lines, writes: (await clients.verify()).writes };
 }
 

@@ -1,32 +1,53 @@
 /**
  * Follows each procedure of the manual in each start order, with empty volumes and with older ones, on our servers and
- * on Apache's, and compares the outcomes. Each history is written once, and copied for its rows.
+ * on Apache's, and compares the outcomes. Each history is written once, and copied for its rows. In some further rows
+ * our servers have the settings of a sample. Those are compared with the same row of Apache's, which has no such settings.
  */
 import { InvalidArgumentError } from "commander";
 import { WAITS } from "../../../core/server/data-loss/waits.ts";
 import { Ensemble } from "../../interop/support/ensemble.ts";
-import type { ServerKind } from "../../interop/support/servers.ts";
+import { COMPOSE, PRODUCTION } from "../../interop/support/samples.ts";
+import type { ServerKind, Settings } from "../../interop/support/servers.ts";
 import { type Campaign, type Runner, workersOption } from "../runner.ts";
-import { type Procedure, PROCEDURES, THREE, VOLUMES } from "./procedures.ts";
+import { type Procedure, PROCEDURES, THREE, VOLUMES, type Volumes } from "./procedures.ts";
 import { Site } from "./site.ts";
 import { isWait, OUTCOMES, type Result, verdictOf, worst } from "./verdict.ts";
 
 const KINDS: readonly ServerKind[] = ["vivarium", "apache"];
 /** When the members with the current data start. */
 const ORDERS = ["first", "last", "together"] as const;
-const ROWS = Object.keys(PROCEDURES).flatMap((procedure) =>
-  VOLUMES.flatMap((volumes) =>
+/** The Kubernetes manifest treats empty volumes as the compose file does. */
+const SAMPLES: Readonly<Record<string, Settings>> = { production: PRODUCTION, compose: COMPOSE };
+
+interface Row {
+  readonly name: string;
+  readonly procedure: string;
+  readonly volumes: Volumes;
+  readonly order: (typeof ORDERS)[number];
+  readonly sample?: string;
+}
+type Results = Map<Row, Result & { readonly logs: string }>;
+
+const PLAIN_ROWS: readonly Row[] = Object.entries(PROCEDURES).flatMap(([procedure, { volumes: kinds = VOLUMES }]) =>
+  kinds.flatMap((volumes) =>
     ORDERS.map((order) => ({ procedure, volumes, order, name: `${procedure}/${volumes}/${order}` })),
   ),
 );
-type Row = (typeof ROWS)[number];
-type Results = Map<Row, Result & { readonly logs: string }>;
+/** The samples' settings concern only empty volumes. */
+const SAMPLE_ROWS: readonly Row[] = Object.keys(SAMPLES).flatMap((sample) =>
+  PLAIN_ROWS.filter(({ procedure, volumes }) => PROCEDURES[procedure]!.withSamples && volumes === "empty").map(
+    (row) => ({ ...row, sample, name: `${row.name}/${sample}` }),
+  ),
+);
+const ROWS = [...PLAIN_ROWS, ...SAMPLE_ROWS];
 
-/** A start of all members together is a race, which can also turn out as either of the other orders. */
-const possibleAs = (row: Row): Row[] =>
-  row.order === "together"
-    ? ROWS.filter((each) => each.procedure === row.procedure && each.volumes === row.volumes)
-    : [row];
+/** Apache's rows. A start of all members together is a race, which can also turn out as either of the other orders. */
+const possibleAs = ({ procedure, volumes, order }: Row): Row[] =>
+  PLAIN_ROWS.filter(
+    (each) => each.procedure === procedure && each.volumes === volumes && [each.order, "together"].includes(order),
+  );
+
+const plainRowOf = (row: Row): Row => possibleAs(row).find(({ order }) => order === row.order)!;
 
 /** Runs the command that `vivarium status` states on a waiting member. Of two, it takes that for the current data. */
 async function decide(
@@ -62,12 +83,13 @@ async function follow(site: Site, procedure: Procedure, { order }: Row, kind: Se
   };
 }
 
-/** The rows of one procedure run in turn, because its files name the members' ports. */
+/** The rows of one procedure and sample run in turn, because its files name the members' ports. */
 async function runRows(rows: readonly Row[], kind: ServerKind, results: Results, runner: Runner): Promise<void> {
   const procedure = PROCEDURES[rows[0]!.procedure]!;
   const kinds = Array.from({ length: Math.max(...THREE, ...procedure.others) }, () => kind);
   const ensemble = await Ensemble.prepare({ kinds, proxied: false });
-  const site = new Site(ensemble, procedure.settings);
+  const { sample } = rows[0]!;
+  const site = new Site(ensemble, { ...procedure.settings, ...(sample !== undefined && SAMPLES[sample]) });
   const attempt = async (name: string, action: () => Promise<void>): Promise<boolean> => {
     const failure = await action().catch((error: Error) => `${name}, ${kind}: ${error.stack}\n${ensemble.tails()}`);
     await ensemble.close();
@@ -76,6 +98,7 @@ async function runRows(rows: readonly Row[], kind: ServerKind, results: Results,
   };
   const isWritten = await attempt(rows[0]!.procedure, async () => {
     site.configure(THREE);
+    await site.initialize(THREE);
     await site.epoch(THREE, "early");
     site.save("older");
     await procedure.history(site);
@@ -121,7 +144,15 @@ export const campaign: Campaign<{ only?: Row[]; workers: number }> = {
     const results: Record<ServerKind, Results> = { vivarium: new Map(), apache: new Map() };
     const needed = { vivarium: only, apache: ROWS.filter((row) => only.flatMap(possibleAs).includes(row)) };
     const jobs = [...new Set(only.map(({ procedure }) => procedure))]
-      .flatMap((name) => KINDS.map((kind) => ({ kind, rows: needed[kind].filter((row) => row.procedure === name) })))
+      .flatMap((name) =>
+        KINDS.flatMap((kind) =>
+          [...Object.keys(SAMPLES), undefined].map((sample) => ({
+            kind,
+            rows: needed[kind].filter((row) => row.procedure === name && row.sample === sample),
+          })),
+        ),
+      )
+      .filter(({ rows }) => rows.length > 0)
       // The last procedures wait longest.
       .toReversed()
       .values();
@@ -130,21 +161,21 @@ export const campaign: Campaign<{ only?: Row[]; workers: number }> = {
     };
     await Promise.all(Array.from({ length: workers }, drain));
 
-    const table = [["procedure/other volumes/current data starts", "Vivarium", "Apache", "verdict"]];
+    const table = [["procedure/other volumes/current data starts/sample", "Vivarium", "Apache", "verdict"]];
     for (const row of only) {
       const ours = results.vivarium.get(row);
       const apache = possibleAs(row).flatMap((each) => results.apache.get(each) ?? []);
       const hasLostData = PROCEDURES[row.procedure]!.losesQuorum === row.volumes;
       const verdict = ours === undefined || apache.length === 0 ? "failed" : verdictOf(ours, apache, hasLostData);
       if (verdict === "WORSE") runner.fail(`${row.name} is worse than Apache's: ${describe(ours)}\n${ours!.logs}`);
-      table.push([row.name, describe(ours), describe(results.apache.get(row)), verdict]);
+      table.push([row.name, describe(ours), describe(results.apache.get(plainRowOf(row))), verdict]);
     }
     console.log(
       "\nThe outcome after the starts, after one more election, and (->) after the stated command. From best to worst:",
     );
     for (const [outcome, meaning] of Object.entries(OUTCOMES)) console.log(`  ${outcome.padEnd(11)}${meaning}`);
     for (const [name, ...cells] of table)
-      console.log((name!.padEnd(45) + cells.map((cell) => cell.padEnd(28)).join("")).trimEnd());
-    return { rows: only.filter((row) => KINDS.every((kind) => results[kind].has(row))).length };
+      console.log((name!.padEnd(54) + cells.map((cell) => cell.padEnd(28)).join("")).trimEnd());
+    return { rows: only.filter((row) => results.vivarium.has(row) && results.apache.has(plainRowOf(row))).length };
   },
 };

@@ -9,6 +9,10 @@ export type Volumes = (typeof VOLUMES)[number];
 
 export interface Procedure {
   readonly settings?: Settings;
+  /** Whether the manual gives the same steps for the samples' settings. */
+  readonly withSamples?: true;
+  /** Default: both kinds. */
+  readonly volumes?: readonly Volumes[];
   /** The members with the current data. */
   readonly current: readonly number[];
   /** The members with empty or older volumes. */
@@ -56,6 +60,17 @@ async function reconfig(
 }
 
 export const PROCEDURES: Readonly<Record<string, Procedure>> = {
+  // The runbook's restore, if one voter cannot be reached. With the default settings, the next two work as well.
+  "seed-quorum": {
+    withSamples: true,
+    volumes: ["empty"],
+    current: [1, 2],
+    others: [3],
+    async history(site) {
+      await goOn(site, []);
+      for (const id of [1, 2]) await site.seed(id, "backup");
+    },
+  },
   // With older volumes, each of the three has lost data. Empty ones form a new ensemble with the seeded member.
   seed: {
     current: [1],
@@ -81,9 +96,10 @@ export const PROCEDURES: Readonly<Record<string, Procedure>> = {
       await site.seed(4, "backup");
     },
   },
-  replace: { current: [1, 2], others: [3], history: (site) => goOn(site, [3]) },
+  replace: { withSamples: true, current: [1, 2], others: [3], history: (site) => goOn(site, [3]) },
   // Members 1 and 2 serve until their restart. Member 3 was removed earlier.
   "grow-static": {
+    withSamples: true,
     current: [1, 2],
     others: [3],
     async history(site) {
@@ -105,6 +121,7 @@ export const PROCEDURES: Readonly<Record<string, Procedure>> = {
     },
   },
   "grow-reconfig": {
+    withSamples: true,
     settings: RECONFIG,
     current: [1, 2],
     others: [3],
@@ -116,13 +133,20 @@ export const PROCEDURES: Readonly<Record<string, Procedure>> = {
     finish: (site) => reconfig(site, "add", 3, THREE),
   },
   "shrink-reconfig": {
+    withSamples: true,
     settings: RECONFIG,
     current: [1, 2],
     others: [3],
     history: (site) => goOn(site, [3]),
     finish: (site) => reconfig(site, "remove", 2, [1, 3]),
   },
-  "lost-quorum": { current: [1], others: [2, 3], losesQuorum: "empty", history: (site) => goOn(site, [2, 3]) },
+  "lost-quorum": {
+    withSamples: true,
+    current: [1],
+    others: [2, 3],
+    losesQuorum: "empty",
+    history: (site) => goOn(site, [2, 3]),
+  },
   // The new ensemble began empty or from an older backup, and has writes of its own. So no tree can have all writes.
   "new-ensemble": {
     current: [1],

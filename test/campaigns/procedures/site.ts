@@ -6,6 +6,7 @@ import type { Counts } from "../../interop/support/deployment.ts";
 import { logsOf, scriptOf, served, stop, stored, TIMEOUT, write } from "../../interop/support/deployment.ts";
 import { Ensemble, type Member } from "../../interop/support/ensemble.ts";
 import { run } from "../../interop/support/processes.ts";
+import { needsInitialize } from "../../interop/support/samples.ts";
 import { DEFAULTS, linesOf, type Settings } from "../../interop/support/servers.ts";
 import { COMMAND } from "../../support/project.ts";
 import { until } from "../../support/until.ts";
@@ -44,6 +45,12 @@ export class Site {
       const lines = linesOf({ ...this.#settings, dataDir, dataLogDir: logsOf(member), clientPort: member.clientPort });
       fs.writeFileSync(configFile, [...lines, ...servers, ""].join("\n"));
     }
+  }
+
+  /** Allows their first startup, if the settings need that. */
+  async initialize(ids: readonly number[]): Promise<void> {
+    if (!needsInitialize(this.#settings)) return;
+    for (const id of ids) await this.shell(id, `${scriptOf("checkMounts")}\n${scriptOf("initialize")}`);
   }
 
   async serve(ids: readonly number[]): Promise<void> {
