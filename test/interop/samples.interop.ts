@@ -65,15 +65,17 @@ async function expectServedWithoutLoss(site: Deployment, counts = KEPT): Promise
   for (const member of site.members) expect(member.log(), `member ${member.id}`).not.toContain(LOSS_ACCEPTED);
 }
 
-/** Waits until each member gives one of the reasons `names`, and fails if one of them serves meanwhile. */
-async function expectWait(members: readonly Member[], ...names: string[]): Promise<void> {
-  const waits = async (member: Member): Promise<boolean> => {
-    const answer = (await member.word(`srvr${ASK_WHY}`)) ?? "";
-    expect(answer, `member ${member.id}`).not.toContain("Mode: ");
-    return names.includes(/^Name: (\w+)/m.exec(answer)?.[1] ?? "");
+/** Waits until each member gives the reason `name`, and fails if one of them serves meanwhile. */
+async function expectWait(members: readonly Member[], name: string): Promise<void> {
+  let answers: (string | undefined)[] = [];
+  const isSettled = async (): Promise<boolean> => {
+    answers = await Promise.all(members.map((member) => member.word(`srvr${ASK_WHY}`)));
+    expect(answers.join("\n")).not.toContain("Mode: ");
+    return answers.every((answer) => answer?.includes(`\nName: ${name}\n`));
   };
-  const allWait = async (): Promise<boolean> => (await Promise.all(members.map(waits))).every(Boolean);
-  await until(`the members wait with ${names.join(" or ")}`, allWait, TIMEOUT);
+  await until(`the members wait with ${name}`, isSettled, TIMEOUT).catch((cause) => {
+    throw new Error(answers.join("\n"), { cause });
+  });
 }
 
 async function startAll(site: Deployment, members: readonly Member[]): Promise<void> {
@@ -263,23 +265,29 @@ async function crashDuringReconfig(leader: Member, others: readonly Member[], li
   await admin.close().catch(() => {});
 }
 
-describe("members that start before their disks are mounted", () => {
-  function mount(volume: string): void {
-    fs.renameSync(volume, `${volume}.covered`);
-    fs.renameSync(`${volume}.disk`, volume);
+/** Leaves an empty directory in place of each volume, and writes `myid`, as a container does at each start. */
+async function unmount(site: Deployment, volumes: readonly string[]): Promise<void> {
+  for (const volume of volumes) {
+    fs.renameSync(volume, `${volume}.disk`);
+    fs.mkdirSync(volume);
   }
+  for (const member of site.members) await site.run("writeId", member);
+}
 
+function mount(volume: string): void {
+  fs.renameSync(volume, `${volume}.covered`);
+  fs.renameSync(`${volume}.disk`, volume);
+}
+
+const volumesOf = (member: Member): string[] => [member.dataDir, logsOf(member)];
+
+describe("members that start before their disks are mounted", () => {
   /**
    * Starts all members with empty directories in place of `volumes`, and expects a wait. Then restarts them with
    * their volumes.
    */
   async function startWithout(site: Deployment, volumes: readonly string[], wait: string): Promise<void> {
-    for (const volume of volumes) {
-      fs.renameSync(volume, `${volume}.disk`);
-      fs.mkdirSync(volume);
-    }
-    // A container writes this file at each start.
-    for (const member of site.members) await site.run("writeId", member);
+    await unmount(site, volumes);
     await startAll(site, site.members);
     await expectWait(site.members, wait);
     await stop(...site.members);
@@ -299,7 +307,8 @@ describe("members that start before their disks are mounted", () => {
       stalled.pause();
       await write(leader, "late", 10);
       await Promise.all(site.members.map((member) => member.kill()));
-      await startWithout(site, [logsOf(leader), logsOf(follower)], "logsMissing");
+      // The leader has not noticed the stall, so the third member's copy passes for the best one.
+      await startWithout(site, [logsOf(leader), logsOf(follower)], "bestCopy");
       await expectServedWithoutLoss(site, { ...KEPT, late: 10 });
     });
 
@@ -324,47 +333,52 @@ describe("members that start before their disks are mounted", () => {
   test("with the production settings, no member serves an empty tree while all disks are late", async () => {
     const site = await running(PRODUCTION_SAMPLE);
     await stop(...site.members);
-    const volumes = site.members.flatMap((member) => [member.dataDir, logsOf(member)]);
-    await startWithout(site, volumes, "noData");
+    await startWithout(site, site.members.flatMap(volumesOf), "noData");
     await expectServedWithoutLoss(site);
   });
 
-  fullTest(
-    "a member that has served without its disks is emptied twice, and then waits at the next failed mount",
-    async () => {
-      const site = await running(PRODUCTION_SAMPLE);
-      const [one, two, three] = site.members;
-      const volumes = [one.dataDir, logsOf(one)];
-      await one.stop();
-      for (const volume of volumes) fs.renameSync(volume, `${volume}.disk`);
-      await site.run("writeId", one);
-      await site.serve(one, two, three);
-      await write(one, "late", 10);
+  fullTest("a member that has served without its disks is emptied twice, and later waits", async () => {
+    const site = await running(PRODUCTION_SAMPLE);
+    const [one, two, three] = site.members;
+    const volumes = volumesOf(one);
+    await one.stop();
+    await unmount(site, volumes);
+    await site.serve(one, two, three);
+    await write(one, "late", 10);
 
-      await site.empty(one);
-      volumes.forEach(mount);
-      await site.empty(one);
-      await site.serve(one, two, three);
-      await expectServedWithoutLoss(site, { ...KEPT, late: 10 });
+    await site.empty(one);
+    volumes.forEach(mount);
+    await site.empty(one);
+    await site.serve(one, two, three);
+    await expectServedWithoutLoss(site, { ...KEPT, late: 10 });
 
-      await stop(one, two, three);
-      for (const volume of volumes) {
-        fs.renameSync(volume, `${volume}.disk`);
-        fs.renameSync(`${volume}.covered`, volume);
-      }
-      await startAll(site, [one, two]);
-      await expectWait([one, two], "bestCopy");
-    },
-  );
+    await stop(one, two, three);
+    for (const volume of volumes) {
+      fs.renameSync(volume, `${volume}.disk`);
+      fs.renameSync(`${volume}.covered`, volume);
+    }
+    await startAll(site, [one, two]);
+    await expectWait([one, two], "bestCopy");
+  });
 });
 
 describe("the cases in which the manual says that an empty tree is served", () => {
-  fullTest("without db.autocreate=false, when all voters are empty at once", async () => {
-    const site = await running(COMPOSE_SAMPLE);
-    await site.replaceVolumes(...site.members);
-    await site.serve(...site.members);
-    await site.expectServed(site.members, {});
-  });
+  fullTest(
+    "without db.autocreate=false, when all voters are empty at once, and until their disks are back",
+    async () => {
+      const site = await running(COMPOSE_SAMPLE);
+      const volumes = site.members.flatMap(volumesOf);
+      await stop(...site.members);
+      await unmount(site, volumes);
+      await site.serve(...site.members);
+      await site.expectServed(site.members, {});
+
+      await stop(...site.members);
+      volumes.forEach(mount);
+      await site.serve(...site.members);
+      await expectServedWithoutLoss(site);
+    },
+  );
 
   fullTest("with db.autocreate=false, after accept-loss --empty", async () => {
     const site = await running(PRODUCTION_SAMPLE);
