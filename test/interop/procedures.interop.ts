@@ -405,7 +405,7 @@ describe("recovering after a quorum lost its data", () => {
       await (IS_OURS ? awaitReason(member, ACCEPT_LOSS) : site.serve(member));
     }
     if (IS_OURS) {
-      await awaitReason(two, /^Command: .* --empty --log-dir .+$/m);
+      await awaitReason(two, /^Waiting: .* --empty --log-dir .+\nCommand: vivarium serve/m);
       expect((await run(process.execPath, [COMMAND, "data", "accept-loss", two.configFile, "--empty"])).code).toBe(0);
     }
     // Apache's members did not wait, and so had the data before its only copy was emptied.

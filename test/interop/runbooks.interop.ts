@@ -521,11 +521,13 @@ runbookTest(
           return `127.0.0.1:${quorumPort}:${electionPort}`;
         });
       fs.writeFileSync(member.configFile, text);
+    }
+    expect(await checklist.run(site, site.members[0], "vivarium doctor zoo.cfg")).toContain("Check passed");
+    for (const member of site.members) {
       fs.rmSync(member.dataDir, { recursive: true });
       await first.run(site, member, 0);
       await first.run(site, member, 1);
     }
-    expect(await checklist.run(site, site.members[0], "vivarium doctor zoo.cfg")).toContain("Check passed");
     await site.serve(...site.members);
     const variables = { SERVER: "zoo.cfg", BACKUP: "." };
     expect(await new Section("saveBackup").run(site, site.members[0], 0, { variables })).toContain("Saved");
