@@ -75,7 +75,7 @@ function nextSteps({ server }: ServeConfig): string {
   }
   return (
     `Seed every voter with the same backup, because ${reason}. Before you start any member, all must be stopped, ` +
-    `every voter seeded, and any observer empty or seeded. Then start them all. ${runbook}`
+    `every voter seeded, and any observer empty or seeded. Then start them all. If a voter cannot be reached, a seeded quorum is enough. ${runbook}`
   );
 }
 

@@ -6,6 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Facts } from "../../core/actor.ts";
 import { printable } from "../../core/base/printable.ts";
+import { QuorumConfig } from "../../core/quorum/config.ts";
 import { CHECK_MOUNTS } from "../../core/storage/damage.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { dataFiles } from "./data-directory.ts";
@@ -18,6 +19,8 @@ export const MEMBER_WITHOUT_DATABASE: string =
 export const EMPTY_DATABASE: string = `the database is empty; if this server had data, first ${CHECK_MOUNTS}`;
 
 const EMPTY_START = `starting without data; if this server had data, stop it, and ${CHECK_MOUNTS}`;
+
+const SECOND_VOTER = ", or if you are adding this member as a single server's second voter";
 
 export function hasNoDataFiles({ dataDir, dataLogDir }: ServeConfig): boolean {
   const snapshots = dataFiles(path.join(dataDir, "version-2"), "snapshot");
@@ -38,12 +41,18 @@ export function logMissingData(config: ServeConfig, facts: Facts): void {
 /** What each `initialize` file does to the next start. */
 export function initializeWarnings(config: ServeConfig): string[] {
   const owner = config.ensemble === undefined ? "server" : "ensemble";
+  const isSecondVoter = voterCountOf(config) === 2;
   const effect = hasNoDataFiles(config)
     ? `allows the next start to create an empty database, and that start removes it. First ${CHECK_MOUNTS}. ` +
-      `Keep the file only if this ${owner} never had data`
+      `Keep the file only if this ${owner} never had data${isSecondVoter ? SECOND_VOTER : ""}`
     : "is left over, and a start that loads the data removes it. Remove it now, because it allows a start with an " +
       "empty database if the data is missing by then";
   return initializeFiles(config).map((file) => `${config.where("db.autocreate")}: ${file} ${effect}`);
+}
+
+function voterCountOf({ server }: ServeConfig): number {
+  const members = QuorumConfig.parse(server.ensemble?.members ?? "");
+  return "error" in members ? 0 : members.voters.length;
 }
 
 function initializeFiles({ dataDir, dataLogDir }: ServeConfig): string[] {

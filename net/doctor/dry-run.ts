@@ -18,7 +18,7 @@ import { isLocked } from "../system/directories.ts";
 
 const LEAVE_RUNNING =
   ". But a server is running on this directory, and its memory may have the only copy of the data. Before you stop " +
-  `it, run "vivarium status", and read ${cite("removedFiles")}`;
+  `it, run "vivarium status", and read ${cite("removedFiles")}. If it has started without a disk, see ${cite("unmountedDisk")} instead`;
 
 interface DryRun {
   readonly tree: DataTree | undefined;

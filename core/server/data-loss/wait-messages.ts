@@ -130,23 +130,28 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
         ? `Check that ${dataLogDir} is mounted`
         : 'Check that their directory is mounted, which "vivarium status" names there',
       "If a server has run without its mount before, its logs may lie under the mount point",
-      "To keep every write, first stop each such server, bring its logs back, and start it",
+      "To keep every write, first stop all such servers, then bring their logs back, and then start them",
       `Until then, ${describeLoss(facts, directories, ids).join(". ")}`,
     ];
     const best = bestVoter(facts);
     if (best === undefined || best.zxid === 0) return [[...reason, describeEmptyStart(facts, directories)], START];
+    return [[...reason, describeLossOfLogs(facts, directories, best)], START];
+  },
+  bestCopy(facts, directories) {
+    const best = bestVoter(facts)!;
+    const reason = describeLoss(facts, directories);
+    // After a crash, missing logs may go further than their marks.
+    if (facts.voterCopies.some(({ missingLogs }) => missingLogs !== undefined))
+      return [
+        [...reason, `The best copy is that of server ${best.id}`, describeLossOfLogs(facts, directories, best)],
+        START,
+      ];
     return accepting(facts, directories, [
       ...reason,
-      "Run the command only if those logs are gone for good",
-      `It continues from the copy of server ${best.id}, up to ${formatZxid(best.zxid)}, and gives up any later write`,
+      `The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}`,
+      "The command continues from it, and gives up any later write",
     ]);
   },
-  bestCopy: (facts, directories) =>
-    accepting(facts, directories, [
-      ...describeLoss(facts, directories),
-      `The best copy is that of server ${bestVoter(facts)!.id}, up to ${formatZxid(bestVoter(facts)!.zxid)}`,
-      "The command continues from it, and gives up any later write",
-    ]),
   unreadable(facts, directories) {
     const kept = dataCommand(directories, "kept");
     const reason = [
@@ -158,7 +163,8 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
     return [reason, absentMembers(facts.view, facts).length === 0 ? kept : START];
   },
   noDataYet: (facts, directories) => describeNoData(facts, directories, "No voter that is present has any data"),
-  noData: (facts, directories) => describeNoData(facts, directories, WAITS.noData.says),
+  noData: (facts, directories) =>
+    describeNoData(facts, directories, `${WAITS.noData.says}. If the data is lost and you have a backup, ${SEED}`),
 };
 
 /** The command only starts a server. Each way to begin empty has its condition in the reason. */
@@ -193,7 +199,7 @@ function describeMounts(facts: WaitFacts, directories: Directories, explained: r
   return [
     `First check that the volumes of ${servers(idsOf(copies))} are mounted${here}`,
     ...(withoutLogs.length === 0 ? [] : [`No transaction log is found on ${servers(withoutLogs)}`]),
-    "If a mount is missing, stop that server, mount the volume, and start the server again",
+    `If mounts are missing, stop all such servers before you start any of them again, and follow ${cite("unmountedDisk")}`,
   ];
 }
 
@@ -289,6 +295,13 @@ function describeLoss(facts: WaitFacts, directories: Directories, explained: rea
     `Server ${observer.id} has no vote, but has data up to ${formatZxid(observer.zxid)}`,
     `To continue from that, ${SEED}`,
   ];
+}
+
+function describeLossOfLogs(facts: WaitFacts, directories: Directories, best: Copy): string {
+  return (
+    `Only if those logs are gone for good, run "${voterCommand(facts, directories, copyFlag(best))}" on a voter. ` +
+    `That continues from the copy of server ${best.id}, up to ${formatZxid(best.zxid)}, and gives up any later write`
+  );
 }
 
 function describeEmptyStart(facts: WaitFacts, directories: Directories): string {

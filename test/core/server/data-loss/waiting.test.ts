@@ -58,6 +58,12 @@ test.each([
     [],
     "vivarium serve zoo.cfg",
   ],
+  [
+    "no loss while a voter finds no logs",
+    [intact(1, z(1, 7)), { ...intact(2, z(1, 2)), isIntact: false, missingLogs: { epoch: 1, reached: z(1, 3) } }],
+    [],
+    "vivarium serve zoo.cfg",
+  ],
   ["no empty start while a voter is absent", [emptied(1), emptied(2)], [emptied(4)], "vivarium serve zoo.cfg"],
   ["no empty start while an observer is absent", [1, 2, 3].map(emptied), [], "vivarium serve zoo.cfg"],
   ["no empty start beside an observer's data", [1, 2, 3].map(emptied), [intact(4, z(1, 7))], "vivarium serve zoo.cfg"],
