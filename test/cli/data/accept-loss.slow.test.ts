@@ -29,12 +29,14 @@ test("three empty members say why they wait, ignore a stale request, and serve a
   await Promise.all(sites.map((site) => site.start()));
   await eventually(() => expect(sites[0]!.log).toContain("refusing a request to accept a loss"));
   const { reason, command } = await waitOf(sites[0]!);
-  expect(reason).toContain("No voter that is present has any data");
+  expect(reason).toContain("Every member runs, and none has any data");
+  expect(command).toBe("vivarium serve zoo.cfg");
   expect(sites[0]!.log).toContain(JSON.stringify({ reason, command }));
   expect(await sites[0]!.word("srvr")).toBe("This ZooKeeper instance is not currently serving requests\n");
   expect(await sites[0]!.word("srvr why")).toBe(`Waiting: ${reason}\nCommand: ${command}\nName: noData\n`);
 
-  expect(await run(command)).toEqual({
+  const [, emptyStart] = /run "(vivarium data accept-loss .* --empty.*)" on a voter/.exec(reason)!;
+  expect(await run(emptyStart)).toEqual({
     code: 0,
     output: expect.stringMatching(/has taken the request.*\n.*has started empty/),
   });
