@@ -82,7 +82,19 @@ const SETTINGS = GROUPS.flatMap((group) =>
 
 // minSessionTimeout only follows tickTime, and no generated client asks for less.
 const EFFECTIVE = SETTINGS.filter(([, key]) => key !== "minSessionTimeout");
-test.each(sample(EFFECTIVE, 4))("the generated setting %s.%s affects at least one run", (group, key) => {
+// The short size always has the settings of the manual's samples.
+const isOfSamples = ([, key]) => key === "dbAutocreate" || key === "emptyStartNeedsAllVoters";
+const CHECKED = [
+  ...sample(
+    EFFECTIVE.filter((one) => !isOfSamples(one)),
+    4,
+  ),
+  ...EFFECTIVE.filter(isOfSamples),
+];
+/** Few other runs start on logs without a snapshot. */
+const LOSING_FILES = seeds(20).map((seed) => drawScenario(seed, { only: ["loseFiles"] }));
+
+test.each(CHECKED)("the generated setting %s.%s affects at least one run", (group, key) => {
   const changesRun = (one: Scenario) => {
     const { [key]: value, ...rest } = { ...one[group] } as Record<string, unknown>;
     if (value === undefined) return false;
@@ -91,7 +103,8 @@ test.each(sample(EFFECTIVE, 4))("the generated setting %s.%s affects at least on
     const without = { ...one, [group]: group === "sizes" ? { ...rest, [key]: 65_536 } : rest };
     return runScenario(without).hash !== runScenario(one).hash;
   };
-  const drawn = SMALL.flatMap((one, i) => [one, ...RANDOM.slice(i, i + 1)]).filter((one) => key in (one[group] ?? {}));
+  const usual = SMALL.flatMap((one, i) => [one, ...RANDOM.slice(i, i + 1)]);
+  const drawn = (key === "snapshotTrustEmpty" ? LOSING_FILES : usual).filter((one) => key in (one[group] ?? {}));
   expect(drawn.slice(0, 100).some(changesRun)).toBe(true);
 });
 
