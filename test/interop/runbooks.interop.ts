@@ -529,6 +529,7 @@ runbookTest(
       await first.run(site, member, 1);
     }
     await site.serve(...site.members);
+    for (const member of site.members) expect(await first.run(site, member, STATUS)).toContain("Mode:");
     const variables = { SERVER: "zoo.cfg", BACKUP: "." };
     expect(await new Section("saveBackup").run(site, site.members[0], 0, { variables })).toContain("Saved");
   },
