@@ -4,7 +4,7 @@
  */
 import type { DirectoryName } from "../actor.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
-import { fileIn } from "./files.ts";
+import { fileIn, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { Layout } from "./listing.ts";
 import { DATA_ROOT, LOG_ROOT } from "./listing.ts";
 
@@ -17,6 +17,8 @@ export function* findMarkers(io: DiskIo, { snapshots, dataRoot, logRoot }: Layou
   if (!inData) return found;
   // dataDir and dataLogDir may be the same directory.
   if (inLog || snapshots.length === 0) return [...found, DATA_ROOT];
+  // A killed start may have left a first snapshot whose name is not durable.
+  yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   yield* removeMarkers(io, [DATA_ROOT]);
   return [];
 }

@@ -111,6 +111,7 @@ function continued(): Files {
 const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   "start after a jump of zxids": [continued(), start],
   "first start": [plus("data/initialize", "", NONE), start],
+  "start beside a leftover initialize": [plus("data/initialize", ""), start],
   start: [history(), start],
   "start with db.autocreate=false": [history(), job((io) => recover(io, { ...config, dbAutocreate: false }))],
   "torn tail": [history(), job((io) => cutTornTail(io, config.description, { file: LOG, offset: 16, end: 17 }))],

@@ -30,6 +30,15 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "only-voter-with-data-dies-in-its-first-epoch": {
     bug: patch("H4", "core/server/data-loss/situation.js", "holders.length === 0", "true"),
   },
+  // The server would have neither a database nor the permission to create one.
+  "first-snapshot-is-not-durable-when-initialize-is-removed": {
+    bug: patch(
+      "L2",
+      "core/storage/initialize-marker.js",
+      "yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY))",
+      "undefined",
+    ),
+  },
   "quota-counts-a-pending-write-as-growth": {
     bug: patch("data model", "core/pipeline/prepare.js", "bugs.growthIgnoresPending", "true"),
   },
