@@ -16,38 +16,40 @@
  * Curator's `DistributedQueue` family is left out, because it has its own batch format and Curator advises against it.
  * Locks are not reentrant, because there is no thread to identify a holder.
  */
-export { Counter } from "./counter.ts";
-export { DoubleBarrier } from "./double-barrier.ts";
-export { GroupMember } from "./group-member.ts";
-export type { GroupOptions } from "./group-member.ts";
-export { LeaderElection } from "./leader-election.ts";
-export type { CandidateOptions } from "./leader-election.ts";
-export { LeaderLatch } from "./leader-latch.ts";
-export type { LatchOptions } from "./leader-latch.ts";
-export type { QueuedLock } from "./queued-lock.ts";
-export type { Lock } from "./lock.ts";
-export type { AcquireOptions } from "./require.ts";
-export { Mutex } from "./mutex.ts";
-export type { MutexOptions } from "./mutex.ts";
-export type { NodeOptions } from "./own-node.ts";
-export { PersistentNode } from "./persistent-node.ts";
-export type { PersistentNodeOptions } from "./persistent-node.ts";
-export { Queue } from "./queue.ts";
-export { ReadWriteLock } from "./read-write-lock.ts";
-export type { ReadWriteLockOptions } from "./read-write-lock.ts";
-export { Semaphore } from "./semaphore.ts";
-export { RegisteredService, Services } from "./service-discovery.ts";
-export type { DiscoveryOptions, Registration, ServicesOptions } from "./service-discovery.ts";
-export type { ServiceInstance, UriSpec } from "./service-instance.ts";
-export { LostError } from "./session-lease.ts";
-export { Sessions } from "./sessions.ts";
-export type { Carried, OpenSession, SessionsOptions } from "./sessions.ts";
-export { SharedValue } from "./shared-value.ts";
-export type { SharedValueOptions } from "./shared-value.ts";
-export { TreeCache } from "./tree-cache.ts";
-export type { TreeCacheOptions } from "./tree-cache.ts";
-export type { KeepAliveOptions } from "./keep-alive.ts";
+export { Counter } from "./values/counter.ts";
+export { DoubleBarrier } from "./barriers/double-barrier.ts";
+export { GroupMember } from "./membership/group-member.ts";
+export type { GroupOptions } from "./membership/group-member.ts";
+export { LeaderElection } from "./elections/leader-election.ts";
+export type { CandidateOptions } from "./elections/leader-election.ts";
+export { LeaderLatch } from "./elections/leader-latch.ts";
+export type { LatchOptions } from "./elections/leader-latch.ts";
+export type { QueuedLock } from "./locks/queued-lock.ts";
+export type { Lock } from "./locks/lock.ts";
+export type { AcquireOptions } from "./base/require.ts";
+export { Mutex } from "./locks/mutex.ts";
+export type { MutexOptions } from "./locks/mutex.ts";
+export type { NodeOptions } from "./contention/own-node.ts";
+export { PersistentNode } from "./membership/persistent-node.ts";
+export type { PersistentNodeOptions } from "./membership/persistent-node.ts";
+export { Queue } from "./queues/queue.ts";
+export { ReadWriteLock } from "./locks/read-write-lock.ts";
+export type { ReadWriteLockOptions } from "./locks/read-write-lock.ts";
+export { Semaphore } from "./locks/semaphore.ts";
+export { RegisteredService, Services } from "./membership/service-discovery.ts";
+export type { DiscoveryOptions, Registration, ServicesOptions } from "./membership/service-discovery.ts";
+export type { ServiceInstance, UriSpec } from "./membership/service-instance.ts";
+export { LostError } from "./locks/session-lease.ts";
+export { Sessions } from "./sessions/sessions.ts";
+export type { Carried, OpenSession, SessionsOptions } from "./sessions/sessions.ts";
+export { SharedValue } from "./values/shared-value.ts";
+export type { SharedValueOptions } from "./values/shared-value.ts";
+export { TreeCache } from "./caches/tree-cache.ts";
+export type { TreeCacheOptions } from "./caches/tree-cache.ts";
+export type { KeepAliveOptions } from "./sessions/keep-alive.ts";
 
 // Names of earlier releases.
-export type { /** @deprecated Use `QueuedLock`. */ QueuedLock as LineLock } from "./queued-lock.ts";
-export type { /** @deprecated Use `KeepAliveOptions`. */ KeepAliveOptions as UpkeepOptions } from "./keep-alive.ts";
+export type { /** @deprecated Use `QueuedLock`. */ QueuedLock as LineLock } from "./locks/queued-lock.ts";
+export type {
+  /** @deprecated Use `KeepAliveOptions`. */ KeepAliveOptions as UpkeepOptions,
+} from "./sessions/keep-alive.ts";

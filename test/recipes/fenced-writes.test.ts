@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ZooKeeperError } from "../../core/client/index.ts";
 import { Code } from "../../core/protocol/codes.ts";
-import { FencedWrites } from "../../recipes/fenced-writes.ts";
+import { FencedWrites } from "../../recipes/late-writes/fenced-writes.ts";
 
 test.each([
   [5, [6, 7], 3],

@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { READ_ACL_UNSAFE } from "../../core/client/index.ts";
 import { Counter, DoubleBarrier, Mutex, PersistentNode, Queue } from "../../recipes/index.ts";
-import { REMEMBERED_MAX } from "../../recipes/late-nodes.ts";
-import { Twins } from "../../recipes/twins.ts";
+import { REMEMBERED_MAX } from "../../recipes/late-writes/late-nodes.ts";
+import { Twins } from "../../recipes/late-writes/twins.ts";
 import { fullTest } from "../support/size.ts";
 import { LOCKS } from "./holders.ts";
 import { SESSION, withLateWrite } from "./late-write.ts";

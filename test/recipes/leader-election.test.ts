@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { LeaderElection, LeaderLatch, Sessions } from "../../recipes/index.ts";
 import type { Lock } from "../../recipes/index.ts";
-import { acrossSessions } from "../../recipes/sessions.ts";
+import { acrossSessions } from "../../recipes/sessions/sessions.ts";
 import { simulate } from "../../testing/index.ts";
 import { Code, ZooKeeperError } from "../../core/client/index.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";

@@ -1,7 +1,7 @@
 /** Disturbs one request of the simulated process `ann`, and lists what its recipes hold. */
 import type { ZooKeeper } from "../../core/client/index.ts";
 import type { Sessions } from "../../recipes/index.ts";
-import { parentPath } from "../../recipes/paths.ts";
+import { parentPath } from "../../recipes/base/paths.ts";
 import type { World } from "../../testing/index.ts";
 import { REQUESTS } from "./cost.ts";
 

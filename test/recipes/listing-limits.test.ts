@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/index.ts";
-import { Listing } from "../../recipes/listing.ts";
+import { Listing } from "../../recipes/contention/listing.ts";
 
 test("a listing never sends more reads in a multiRead than Apache 3.9.7 allows by default", async () => {
   const sizes: number[] = [];

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ReadWriteLock, Semaphore } from "../../recipes/index.ts";
-import { contendersOf } from "../../recipes/listing.ts";
-import { contendersIn, hasTurn } from "../../recipes/wait-queue.ts";
+import { contendersOf } from "../../recipes/contention/listing.ts";
+import { contendersIn, hasTurn } from "../../recipes/contention/wait-queue.ts";
 import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();

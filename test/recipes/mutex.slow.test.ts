@@ -1,8 +1,8 @@
 /** The mutex with many locks, and in long simulated runs. */
 import { expect, test } from "vitest";
 import { Mutex } from "../../recipes/index.ts";
-import { now } from "../../recipes/instants.ts";
-import { SessionLease } from "../../recipes/session-lease.ts";
+import { now } from "../../recipes/base/instants.ts";
+import { SessionLease } from "../../recipes/locks/session-lease.ts";
 import { exclusive, simulate } from "../../testing/index.ts";
 
 test("mutex: among many held locks, exactly those whose nodes are deleted are promptly reported lost", () =>

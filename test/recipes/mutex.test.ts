@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { LostError, Mutex } from "../../recipes/index.ts";
 import type { Lock } from "../../recipes/index.ts";
-import { now } from "../../recipes/instants.ts";
-import { SessionLease } from "../../recipes/session-lease.ts";
+import { now } from "../../recipes/base/instants.ts";
+import { SessionLease } from "../../recipes/locks/session-lease.ts";
 import { simulate } from "../../testing/index.ts";
 import { withLonelyServer } from "./quorum-loss.ts";
 import { childrenCount, TestServer } from "./server.ts";

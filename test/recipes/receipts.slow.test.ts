@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Perms, READ_ACL_UNSAFE } from "../../core/client/index.ts";
 import type { WriteOperation } from "../../core/client/index.ts";
 import { Counter, Queue, Sessions, SharedValue } from "../../recipes/index.ts";
-import { Receipts } from "../../recipes/receipts.ts";
+import { Receipts } from "../../recipes/contention/receipts.ts";
 import { TestServer } from "./server.ts";
 
 const server = new TestServer();

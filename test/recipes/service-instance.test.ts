@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { decodeInstance, encodeInstance } from "../../recipes/service-instance.ts";
+import { decodeInstance, encodeInstance } from "../../recipes/membership/service-instance.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -1,7 +1,7 @@
 /** Recipes beside nodes that they did not name: those of kazoo, and those of a server whose sequence has overflowed. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { candidatesAt } from "../../recipes/candidates.ts";
+import { candidatesAt } from "../../recipes/elections/candidates.ts";
 import { Queue, ReadWriteLock } from "../../recipes/index.ts";
 import { childrenCount, TestServer } from "./server.ts";
 

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import { Signal, unlessAborted } from "../../recipes/waiting.ts";
+import { Signal, unlessAborted } from "../../recipes/base/waiting.ts";
 
 test("a recipe's wait ends even if its AbortSignal aborts at the moment that its result arrives", async () => {
   const abort = new AbortController();

@@ -176,7 +176,7 @@ export function installGlobals(): void {
   installRaces();
   installCrypto();
   installAbortSignal();
-  // Lets recipes/instants.ts find the running simulated process without importing this package.
+  // Lets recipes/base/instants.ts find the running simulated process without importing this package.
   replace(globalThis, Symbol.for("vivarium.process"), running);
 }
 

@@ -6,7 +6,7 @@ import {
   SharedValue,
   TreeCache,
 } from "../../../recipes/index.ts";
-import { createIfMissing } from "../../../recipes/plain-node.ts";
+import { createIfMissing } from "../../../recipes/base/plain-node.ts";
 import { converges, eventually } from "../../../testing/index.ts";
 import type { Environment, World } from "../../../testing/index.ts";
 import type { Claim } from "./claim.ts";
