@@ -92,6 +92,15 @@ const TESTING_ROWS: readonly (readonly string[])[] = [
   ["simulate"],
   ["for-all"],
 ];
+/** The same for the recipes. */
+const RECIPE_ROWS: readonly (readonly string[])[] = [
+  ["base"],
+  ["sessions"],
+  ["late-writes"],
+  ["contention"],
+  ["locks", "barriers", "queues", "values", "caches"],
+  ["elections", "membership"],
+];
 const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */
 const PROMISES_ALLOWED =
@@ -133,6 +142,7 @@ test("the folders of core import only lower layers", () => {
 });
 
 test.each([
+  ["recipes", RECIPE_ROWS, ["index"]],
   ["sim", SIM_ROWS, ["index"]],
   ["testing", TESTING_ROWS, ["index", "register", "fast-check"]],
 ])("the folders of %s import only lower layers, types included", (top, rows, entries) => {
