@@ -14,7 +14,8 @@ import { parentPath } from "../../core/tree/paths.ts";
 import { CommandError } from "../shell/types.ts";
 import { JournalFile } from "./journal-file.ts";
 import type { Session } from "./live.ts";
-import { counterOf, groupBy } from "./live.ts";
+import { counterOf } from "../../core/client/counters.ts";
+import { groupBy } from "./live.ts";
 import { fullPath } from "./paths.ts";
 
 /** More would save syncs, and leave more creates without a known outcome after an interruption. */

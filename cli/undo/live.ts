@@ -1,4 +1,5 @@
 /** Reads the nodes of a running ensemble, and bounds the requests that are in flight. */
+import { counterOf } from "../../core/client/counters.ts";
 import type { CodeName } from "../../core/client/errors.ts";
 import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
@@ -25,11 +26,6 @@ export interface Session {
 /** Versions wrap, so this takes the shorter way round. Negative if `to` is the earlier one. */
 export function versionsBetween(from: number, to: number): number {
   return (to - from) | 0;
-}
-
-/** The number of the next sequential child. A stat's cversion counts creates and deletes. */
-export function counterOf({ cversion, numChildren }: Stat): number {
-  return ((cversion + numChildren) >>> 0) / 2;
 }
 
 export async function readCounter({ zk, signal }: Session, path: string): Promise<number> {

@@ -2,6 +2,7 @@
  * A parent that was created again gives out low numbers a second time. A reader that goes on from its position before the
  * deletion never sees the nodes with those numbers, unless they move behind the restored ones.
  */
+import { ifVersion } from "../../core/client/counters.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { isMasked } from "./acls.ts";
 import { inspect, inWindow, readCounter, unless } from "./live.ts";
@@ -60,6 +61,6 @@ async function moveToEnd(run: Import, path: string): Promise<void> {
   if (data === undefined || !acl || !stat || acl.some(isMasked)) return outcome.fail("node", path, UNREADABLE);
   if (stat.ephemeralOwner !== 0n || stat.numChildren > 0) return outcome.fail("node", path, UNMOVABLE);
   const successor = { type: "create", path: prefixOf(path), data, acl, mode: "persistent_sequential" } as const;
-  await zk.multi([{ type: "delete", path, version: stat.version }, successor], { signal });
+  await zk.multi([...ifVersion({ type: "delete", path }, stat.version), successor], { signal });
   outcome.appended++;
 }

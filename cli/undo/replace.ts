@@ -1,4 +1,5 @@
 /** Writes the data and ACLs of nodes that exist. Each write is on condition of the version from the preview. */
+import { ifVersion } from "../../core/client/counters.ts";
 import { isZooKeeperError } from "../../core/client/errors.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
@@ -44,8 +45,10 @@ export async function replaceAcls(run: Import): Promise<void> {
 
 async function setData({ zk, signal, plan }: Import, node: ExportedNode): Promise<void> {
   const { version, hasOtherData } = plan.live.get(node)!;
-  if (hasOtherData ?? !isSameData((await zk.getData(node.path, { signal })).data, node.data))
-    await zk.setData(node.path, node.data, { version, signal });
+  const { path, data } = node;
+  if (!(hasOtherData ?? !isSameData((await zk.getData(path, { signal })).data, data))) return;
+  if (version === -1) await zk.multi(ifVersion({ type: "setData", path, data }, version), { signal });
+  else await zk.setData(path, data, { version, signal });
 }
 
 /** The exported ACL comes before the data, and still admits this client. */

@@ -14,9 +14,15 @@ import type { ClientState, WatchListener } from "./events.ts";
 export interface Followed<T> {
   /** Reads the node and sets the watch. Resolves with null if the node is missing. Rejects once the signal aborts. */
   readonly read: (options: { readonly watch: WatchListener; readonly signal: AbortSignalLike }) => Promise<T | null>;
-  /** The zxid of the change that produced this state. */
-  readonly changedAt: (state: T) => number;
-  readonly clientState: () => ClientState;
+  /** A value that differs from one state to the next. */
+  readonly idOf: (state: T) => number | string;
+  /** Whether the watch of this state can miss a change during a reconnect. */
+  readonly mayMissChange?: (state: T) => boolean;
+}
+
+/** The client and the call that follow a node. */
+export interface Follower {
+  readonly client: { readonly state: ClientState; onState(listener: (state: ClientState) => void): () => void };
   /** Removes the watch. */
   readonly forget: (watch: WatchListener) => void;
   readonly signal: AbortSignalLike | undefined;
@@ -28,13 +34,17 @@ export interface Followed<T> {
  * Ends when the client is closed, and waits out a lost connection. Throws when the session has expired, when the
  * application aborts, and for any other error.
  */
-export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null, undefined> {
+export function follow<T>(followed: Followed<T>, follower: Follower): AsyncIterableIterator<T | null, undefined> {
+  const { client, signal } = follower;
   let changed = true;
   let stopped = false;
   let wake: () => void = () => {};
   const watch = (): void => {
     changed = true;
     wake();
+  };
+  const onState = (state: ClientState): void => {
+    if (state !== "connecting") watch();
   };
   /** An abort signal for the read, which may wait long for a connection. */
   const readAbort = new Withdrawal();
@@ -44,10 +54,10 @@ export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null
   };
 
   async function* states(): AsyncGenerator<T | null, undefined> {
-    const { signal } = followed;
-    const stopListening = followed.onAbort(() => abortRead(signal!.reason));
+    const stopListening = follower.onAbort(() => abortRead(signal!.reason));
     if (signal?.aborted === true) abortRead(signal.reason);
-    let last: number | undefined;
+    let last: number | string | undefined;
+    let stopWatchingClient: (() => void) | undefined;
     try {
       for (;;) {
         if (!changed) await new Promise<void>((resolve) => (wake = resolve));
@@ -59,20 +69,22 @@ export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null
         } catch (error) {
           if (stopped) return undefined;
           if (readAbort.aborted) throw error;
-          if (isOver(error, followed.clientState())) return undefined;
-          if (!isTransient(error, followed.clientState())) throw error;
+          if (isOver(error, client.state)) return undefined;
+          if (!isTransient(error, client.state)) throw error;
           // The next read waits for a connection.
           changed = true;
           continue;
         }
-        const changedAt = state === null ? 0 : followed.changedAt(state);
-        if (changedAt === last) continue;
-        last = changedAt;
+        if (state !== null && followed.mayMissChange?.(state) === true) stopWatchingClient ??= client.onState(onState);
+        const id = state === null ? 0 : followed.idOf(state);
+        if (id === last) continue;
+        last = id;
         yield state;
       }
     } finally {
       stopListening();
-      followed.forget(watch);
+      stopWatchingClient?.();
+      follower.forget(watch);
     }
   }
 

@@ -3,11 +3,12 @@
  *
  * A repeated write could undo another client's later create or delete, which no version guards against. But an applied
  * write sets the node's mzxid, or its parent's pzxid, above every zxid that this client had seen. So a write may be
- * repeated if that field is still older.
+ * repeated if that field is still older. A create is the exception, if its parent's counter is full.
  */
 import type { Zxid } from "../base/zxid.ts";
 import type { Stat } from "../protocol/data.ts";
-import { requestType } from "../protocol/op-codes.ts";
+import { OpCode, requestType } from "../protocol/op-codes.ts";
+import { isCounterFull } from "./counters.ts";
 import { exists, sync } from "./operations.ts";
 import type { Operation } from "./operations.ts";
 import { parentOf } from "./paths.ts";
@@ -51,7 +52,7 @@ export function findUnapplied<Write extends LostWrite>(
   const check = (node: string, group: readonly Write[]): void =>
     read(exists(node), (stat) => {
       if (client.mayWriteLate) return;
-      if (stat !== null) return group.filter((write) => isUnchanged(stat, write)).forEach(onUnapplied);
+      if (stat !== null) return group.filter((write) => isUnchanged(node, stat, write)).forEach(onUnapplied);
       // Had the parent existed since, its deletion would show in the nearest ancestor that is left.
       const recursive = group.filter(({ operation }) => operation.recursive === true);
       const above = parentOf(node);
@@ -68,6 +69,8 @@ export function findUnapplied<Write extends LostWrite>(
   });
 }
 
-function isUnchanged(stat: Stat, { operation, before }: LostWrite): boolean {
-  return (requestType(operation.type)?.retry === "pzxid" ? stat.pzxid : stat.mzxid) <= before;
+function isUnchanged(node: string, stat: Stat, { operation, before }: LostWrite): boolean {
+  if (requestType(operation.type)?.retry === "mzxid") return stat.mzxid <= before;
+  const isCreateOfChild = operation.type !== OpCode.delete && node === changedNode(operation);
+  return stat.pzxid <= before && !(isCreateOfChild && isCounterFull(stat));
 }

@@ -17,6 +17,7 @@ import { badArguments, isZooKeeperError } from "./errors.ts";
 import type { ZooKeeperError } from "./errors.ts";
 import { isFinal } from "./events.ts";
 import type { AddWatchMode, ClientState, WatcherType, WatchListener } from "./events.ts";
+import { isCounterFull } from "./counters.ts";
 import { follow } from "./following.ts";
 import type { Followed } from "./following.ts";
 import type { HostOf } from "./host.ts";
@@ -365,12 +366,10 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
    */
   watch(path: string, options?: CallOptions): AsyncIterableIterator<Stat | null, undefined> {
     warnOfUnknownOptions("watch", options, CALL_OPTIONS.call);
-    return this.#follow<Stat>(
-      path,
-      options?.signal,
-      (each) => this.exists(path, each),
-      (stat) => stat.mzxid,
-    );
+    return this.#follow<Stat>(path, options?.signal, {
+      read: (each) => this.exists(path, each),
+      idOf: (stat) => stat.mzxid,
+    });
   }
 
   /** As {@link ZooKeeper.watch}, with the node's data. */
@@ -384,14 +383,19 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     warnOfUnknownOptions("watchData", options, CALL_OPTIONS.data);
     const text = { encoding: options?.encoding } as AsText;
     const read = this.#orMissing(path, (each) => this.getData(path, { ...each, ...text }));
-    return this.#follow(path, options?.signal, read, ({ stat }) => stat.mzxid);
+    return this.#follow(path, options?.signal, { read, idOf: ({ stat }) => stat.mzxid });
   }
 
   /** As {@link ZooKeeper.watch}, yielding the children's names whenever one is added or removed. */
   watchChildren(path: string, options?: CallOptions): AsyncIterableIterator<NodeChildren | null, undefined> {
     warnOfUnknownOptions("watchChildren", options, CALL_OPTIONS.call);
     const read = this.#orMissing(path, (each) => this.getChildren2(path, each));
-    return this.#follow(path, options?.signal, read, ({ stat }) => stat.pzxid);
+    return this.#follow(path, options?.signal, {
+      read,
+      // If the counter is full, a create changes only the number of children.
+      idOf: ({ stat }) => `${stat.pzxid} ${stat.numChildren}`,
+      mayMissChange: ({ stat }) => isCounterFull(stat),
+    });
   }
 
   /**
@@ -519,7 +523,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     // Every read counts as a change, since `membership` compares the members themselves.
     let reads = 0;
     try {
-      for await (const config of this.#follow(CONFIG_NODE, undefined, read, () => ++reads)) {
+      for await (const config of this.#follow(CONFIG_NODE, undefined, { read, idOf: () => ++reads })) {
         const servers = membership.configured(config?.data ?? "");
         if (servers === undefined || this.over) continue;
         this.#host.log?.("info", "the members have changed", { servers: servers.join() });
@@ -560,13 +564,10 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   #follow<T>(
     path: string,
     signal: AbortSignalLike | undefined,
-    read: Followed<T>["read"],
-    changedAt: (state: T) => number,
+    followed: Followed<T>,
   ): AsyncIterableIterator<T | null, undefined> {
-    return follow({
-      read,
-      changedAt,
-      clientState: () => this.state,
+    return follow(followed, {
+      client: this,
       // Refused when the watch has been used up, or the client has ended.
       forget: (watch) => void this.removeWatches(path, watch).catch(() => {}),
       signal,

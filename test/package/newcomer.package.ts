@@ -189,7 +189,7 @@ test("the client's entry point loads no server code, and is small", () => {
   expect(outside.filter((name) => !name.startsWith("node:"))).toEqual([]);
   const bundle = path.join(checkout, "client.mjs");
   must(run(checkout, "npx", "rolldown", entry, "--format", "esm", "--platform", "node", "--minify", "--file", bundle));
-  expect(gzipSync(readFileSync(bundle)).length).toBeLessThan(42_000);
+  expect(gzipSync(readFileSync(bundle)).length).toBeLessThan(42_500);
 });
 
 test("publint reports no problem", () => {

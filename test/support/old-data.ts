@@ -53,6 +53,8 @@ const USUAL_AGE = {
   epoch: 2 ** 20 + 5,
   nodes: 0,
   left: 2,
+  /** Parents first. */
+  counters: COUNTERS as Record<string, { version?: number; aversion?: number; creates?: number }>,
   /** A standalone server has no epoch files. */
   isMember: true,
 };
@@ -85,7 +87,7 @@ export function writeOldData(dataDir: string, age: Age = {}, dataLogDir = dataDi
 function build(given: Age, put: Put) {
   const age = { ...USUAL_AGE, ...given };
   const history = new OldHistory(age.epoch - Math.floor((age.logs - 1) / age.logsPerEpoch));
-  history.addCounters(age.left);
+  history.addCounters(age.counters, age.left);
   history.addNodes(age.nodes);
   history.putSnapshot(put);
 
@@ -111,8 +113,8 @@ class OldHistory {
     this.last = packZxid(epoch, 0);
   }
 
-  addCounters(left: number) {
-    for (const [node, end] of Object.entries(COUNTERS)) {
+  addCounters(counters, left: number) {
+    for (const [node, end] of Object.entries(counters)) {
       this.#create(node);
       if ("version" in end)
         this.#apply({ type: OpCode.setData, path: node, data: new Uint8Array(0), version: end.version - left });

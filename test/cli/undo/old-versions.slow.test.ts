@@ -1,4 +1,4 @@
-/** `import -versions` for nodes whose versions are near their ends. */
+/** `import` for nodes whose versions are near their ends. */
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -46,4 +46,18 @@ test.each([
     return send(...args);
   });
   expect([await advance(), await text(ANY)]).toEqual([reached, "newer"]);
+});
+
+test.each([
+  ["replaces the data", false, "old"],
+  ["keeps a client's write that comes after the preview", true, "newer"],
+])("-overwrite at version -1 %s", async (_, isOvertaken, expected) => {
+  const { shell, zk, text, run, file, write } = await site(ANY, 0, 0);
+  write(node(ANY));
+  for (const method of isOvertaken ? ["multi", "setData"] : []) {
+    const send = shell.zk[method].bind(shell.zk);
+    vi.spyOn(shell.zk, method).mockImplementation((...args) => zk.setData(ANY, "newer").then(() => send(...args)));
+  }
+  await run("import", file, "-overwrite", "-y");
+  expect(await text(ANY)).toBe(expected);
 });
