@@ -2,8 +2,9 @@
  * The writes of a `PersistentNode`, made so that one which is applied late cannot undo a newer one.
  *
  * Each write names the version that it changes. Versions restart when the node is created again, so later nodes of that
- * name skip the versions that writes without a reply have named.
+ * name skip the versions that writes without a reply have named. A write whose version is undefined has no condition.
  */
+import { ifVersion } from "../../core/client/counters.ts";
 import { isZooKeeperError, TransactionError } from "../../core/client/index.ts";
 import type { Acl, Data, Stat, WriteOperation, ZooKeeper } from "../../core/client/index.ts";
 import { remember } from "./late-nodes.ts";
@@ -31,7 +32,7 @@ export class FencedWrites {
     const send = (writes: readonly WriteOperation[]): Promise<unknown> => {
       if (replaced === null) return withParents(zk, path, acl, (parents) => zk.multi([...parents, ...writes]));
       const { version } = replaced;
-      return this.#track(version, zk.multi([{ type: "delete", path, version }, ...writes]));
+      return this.#track(version, zk.multi([...ifVersion({ type: "delete", path }, version), ...writes]));
     };
     const create = { type: "create", path, data, acl, mode: "ephemeral" } as const;
     const skips = this.#skipsFrom([0], data);
@@ -45,15 +46,17 @@ export class FencedWrites {
     }
   }
 
-  async setData(zk: ZooKeeper, data: Data, version: number): Promise<void> {
+  setData(zk: ZooKeeper, data: Data, version: number | undefined): Promise<void> {
     const path = this.#path;
-    const skips = this.#skipsFrom(versionsAfter(version), data);
-    if (skips.length === 0) await this.#track(version, zk.setData(path, data, { version, ...ONCE }));
-    else await this.#track(version, zk.multi([{ type: "setData", path, data: null, version }, ...skips]));
+    const skips = version === undefined ? [] : this.#skipsFrom(versionsAfter(version), data);
+    const writes = [...ifVersion({ type: "setData", path, data: skips.length > 0 ? null : data }, version), ...skips];
+    return this.#track(version, writes.length > 1 ? zk.multi(writes) : zk.setData(path, data, { version, ...ONCE }));
   }
 
-  delete(zk: ZooKeeper, version: number): Promise<void> {
-    return this.#track(version, zk.delete(this.#path, { version, ...ONCE }));
+  delete(zk: ZooKeeper, version: number | undefined): Promise<void> {
+    const path = this.#path;
+    const writes = ifVersion({ type: "delete", path }, version);
+    return this.#track(version, writes.length > 1 ? zk.multi(writes) : zk.delete(path, { version, ...ONCE }));
   }
 
   get #lost(): readonly number[] {
@@ -67,11 +70,11 @@ export class FencedWrites {
     return [{ type: "setData", path: this.#path, data: later.length > 0 ? null : data }, ...later];
   }
 
-  async #track(version: number, write: Promise<unknown>): Promise<void> {
+  async #track(version: number | undefined, write: Promise<unknown>): Promise<void> {
     try {
       await write;
     } catch (error) {
-      if (isUnanswered(error)) this.#noteLost(version);
+      if (isUnanswered(error) && version !== undefined) this.#noteLost(version);
       throw error;
     }
   }

@@ -273,11 +273,11 @@ export class PersistentNode implements AsyncDisposable {
   }
 
   /** A client that keeps writing to the node would starve a versioned write, so in the end the write names no version. */
-  async #versioned(stat: Stat, write: (version: number) => Promise<void>): Promise<void> {
+  async #versioned(stat: Stat, write: (version: number | undefined) => Promise<void>): Promise<void> {
     const conflicts = this.#conflicts;
     this.#conflicts = 0;
     try {
-      await write(conflicts < CONFLICTS_MAX ? stat.version : -1);
+      await write(conflicts < CONFLICTS_MAX ? stat.version : undefined);
     } catch (error) {
       if (isZooKeeperError(error, "BADVERSION")) this.#conflicts = conflicts + 1;
       throw error;

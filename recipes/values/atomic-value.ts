@@ -1,4 +1,5 @@
 /** A node whose data changes atomically and exactly once: the part that `Counter` and `SharedValue` share. */
+import { ifVersion } from "../../core/client/counters.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Acl, Data, NodeData, Stat, ZooKeeper } from "../../core/client/index.ts";
 import { Calls } from "../contention/calls.ts";
@@ -97,10 +98,10 @@ export class AtomicValue {
       if ((bytes += data?.length ?? 0) > BYTES_MAX) break;
     }
     if (batch.length > 0) {
-      const write = { type: "setData", path: this.#path, data, version: node.stat.version } as const;
+      const writes = ifVersion({ type: "setData", path: this.#path, data }, node.stat.version);
       let written = node;
       const outcome = await calls.send(batch, async (signal) => {
-        const result = (await commit([write], signal))?.[0];
+        const result = (await commit(writes, signal))?.[0];
         written = result?.type === "setData" ? { data, stat: result.stat } : await this.#afterLostReply(node, data);
       });
       if (outcome !== "applied") return outcome === "failed";
