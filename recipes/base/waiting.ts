@@ -1,9 +1,10 @@
 /** Abortable waits. */
 import { Aborts } from "../../core/client/aborting.ts";
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
+import { isCounterFull } from "../../core/client/counters.ts";
 import { unsettled } from "../../core/client/delivery.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
-import type { ZooKeeper } from "../../core/client/index.ts";
+import type { Stat, ZooKeeper } from "../../core/client/index.ts";
 import { retry } from "./retry.ts";
 
 /** Shares one listener per signal, because Node warns above ten. */
@@ -85,6 +86,21 @@ export function watchFor(
     wakeup.notify();
   };
   return { watch, remove: () => void (hasFired || zk.removeWatches(path, watch).catch(() => {})) };
+}
+
+/** Waits for a watch. If it is a child watch that may miss a create under `parent`, a reconnect also ends the wait. */
+export async function waitForWatch(
+  zk: ZooKeeper,
+  wakeup: Signal,
+  parent: Stat | undefined,
+  signal?: AbortSignalLike,
+): Promise<void> {
+  const unsubscribe = parent !== undefined && isCounterFull(parent) ? zk.onState(wakeup.notify) : undefined;
+  try {
+    await wakeup.wait(signal);
+  } finally {
+    unsubscribe?.();
+  }
 }
 
 interface ChangeOptions {

@@ -1,4 +1,5 @@
 /** The sequential children of a node, oldest first: a lock's contenders or a queue's elements. */
+import { mayRepeat } from "../../core/client/counters.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { childPath } from "../base/paths.ts";
@@ -30,14 +31,12 @@ function bySequence(a: Contender, b: Contender): number {
   return (a.sequence - b.sequence) | 0 || (a.name < b.name ? -1 : 1);
 }
 
-const SEQUENCE_MAX = 2 ** 31 - 1;
-
 /**
  * Orders by czxid once the sequence has overflowed, and drops deleted nodes. Some servers stay at 2147483647; Apache's
  * also hand out -2147483648 while an earlier create is in flight.
  */
 export async function byCreation(zk: ZooKeeper, parent: string, contenders: Contender[]): Promise<Contender[]> {
-  if (!contenders.some(({ sequence }) => sequence < 0 || sequence === SEQUENCE_MAX)) return contenders;
+  if (!contenders.some(({ sequence }) => mayRepeat(sequence))) return contenders;
   const aged = contenders.map(async (contender) => {
     const stat = await retry(() => zk.exists(childPath(parent, contender.name)));
     return stat === null ? [] : [{ contender, czxid: stat.czxid }];

@@ -56,7 +56,7 @@ export class LateNamedNode extends LateNodes {
     return this.#hashes.length > 0;
   }
 
-  protected async sweep(watch: () => void): Promise<void> {
+  protected async sweep(watch: () => void): Promise<undefined> {
     const { zk, path } = this;
     if (usersOf(zk).has(path)) return;
     const { data, stat } = await zk.getData(path, { watch });

@@ -6,12 +6,12 @@
  * a follower may stall, so the watch lasts until the node has been seen, or the session ends.
  */
 import { isZooKeeperError } from "../../core/client/index.ts";
-import type { ZooKeeper } from "../../core/client/index.ts";
+import type { Stat, ZooKeeper } from "../../core/client/index.ts";
 import { currentOwner, now, since } from "../base/instants.ts";
 import type { Instant } from "../base/instants.ts";
 import { perClient } from "../base/per-client.ts";
 import { retry } from "../base/retry.ts";
-import { Signal, watchFor } from "../base/waiting.ts";
+import { Signal, waitForWatch, watchFor } from "../base/waiting.ts";
 
 /** The most paths for which a client remembers lost writes, and the most creates under one path. */
 export const REMEMBERED_MAX = 4096;
@@ -53,8 +53,11 @@ export abstract class LateNodes {
   /** Whether a node may still appear. */
   protected abstract get isPending(): boolean;
 
-  /** Reads the path with `watch`, and deletes the late nodes. Rejects with `NONODE` if the path is missing. */
-  protected abstract sweep(watch: () => void): Promise<void>;
+  /**
+   * Reads the path with `watch`, and deletes the late nodes. Resolves with its stat if it watches the children. Rejects
+   * with `NONODE` if the path is missing.
+   */
+  protected abstract sweep(watch: () => void): Promise<Stat | undefined>;
 
   /** Sweeps soon, and then after each change. */
   watch(): void {
@@ -85,12 +88,12 @@ export abstract class LateNodes {
     const wakeup = (this.#wakeup = new Signal());
     const { watch, remove } = watchFor(zk, path, wakeup);
     try {
-      await retry(() => this.sweep(watch)).catch(async (error: unknown) => {
+      const parent = await retry(() => this.sweep(watch)).catch(async (error: unknown): Promise<undefined> => {
         if (!isZooKeeperError(error, "NONODE")) throw error;
         if ((await retry(() => zk.exists(path, { watch }))) !== null) wakeup.notify();
       });
       if (!this.isPending) return;
-      await wakeup.wait(undefined);
+      await waitForWatch(zk, wakeup, parent);
     } finally {
       remove();
     }

@@ -1,6 +1,6 @@
 /** Removes twins: the extra sequential nodes of a create that was repeated or given up, and then applied late. */
 import { isZooKeeperError } from "../../core/client/index.ts";
-import type { ZooKeeper } from "../../core/client/index.ts";
+import type { Stat, ZooKeeper } from "../../core/client/index.ts";
 import { LateNodes, remember } from "./late-nodes.ts";
 import { childPath } from "../base/paths.ts";
 import { retry } from "../base/retry.ts";
@@ -34,9 +34,10 @@ export class Twins extends LateNodes {
     return this.#creates.size > 0;
   }
 
-  protected async sweep(watch: () => void): Promise<void> {
-    const names = await this.zk.getChildren(this.path, { watch });
-    await Promise.all(names.map((name) => this.#removeIfTwin(name)));
+  protected async sweep(watch: () => void): Promise<Stat> {
+    const { children, stat } = await this.zk.getChildren2(this.path, { watch });
+    await Promise.all(children.map((name) => this.#removeIfTwin(name)));
+    return stat;
   }
 
   async #removeIfTwin(name: string): Promise<void> {

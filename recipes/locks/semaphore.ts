@@ -105,7 +105,9 @@ export class Semaphore {
   async #places(watch?: () => void): Promise<Map<string, number>> {
     const { parent, prefixes } = this.#leases;
     const names = await orNone(retry(() => this.#zk.getChildren(parent, { watch })));
-    const leases = await byCreation(this.#zk, parent, contendersOf(names, prefixes));
-    return new Map(leases.map(({ name }, index) => [name, index + names.length - leases.length]));
+    const listed = contendersOf(names, prefixes);
+    const others = names.length - listed.length;
+    const leases = await byCreation(this.#zk, parent, listed);
+    return new Map(leases.map(({ name }, index) => [name, others + index]));
   }
 }

@@ -1,6 +1,7 @@
 /** Takes elements from a queue. Concurrent takes of one client share a listing, a watch and a transaction. */
+import { mayRepeat } from "../../core/client/counters.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
-import type { Acl, WatchOption, ZooKeeper } from "../../core/client/index.ts";
+import type { Acl, Stat, WatchOption, ZooKeeper } from "../../core/client/index.ts";
 import { asRead, orEmpty } from "../base/bytes.ts";
 import { Calls } from "../contention/calls.ts";
 import { byCreation, contendersOf, Listing } from "../contention/listing.ts";
@@ -11,7 +12,8 @@ import type { Commit } from "../contention/receipts.ts";
 import { retry } from "../base/retry.ts";
 import { inTurns } from "../contention/turns.ts";
 import type { MayWrite } from "../contention/turns.ts";
-import { Signal, watchFor } from "../base/waiting.ts";
+import { Signal, waitForWatch, watchFor } from "../base/waiting.ts";
+import { guardOfTake } from "./repeated-names.ts";
 
 export const ELEMENT_PREFIX = "qn-";
 const TAKES_MAX = 64;
@@ -64,17 +66,20 @@ export class QueueConsumer<Bytes extends Uint8Array> {
     if (oldest.length === 0) return true;
     const path = childPath(this.#path, oldest[0]!.name);
     const write = { numbers: oldest.map(({ sequence }) => sequence), path, zxid: Infinity };
+    const isGuarded = oldest.some(({ sequence }) => mayRepeat(sequence));
+    const guard = isGuarded ? await guardOfTake(this.#zk, this.#path, this.#acl, calls.signal) : [];
     const [elements, isAllowed] = await Promise.all([this.#read(oldest, calls.signal), mayWrite(write)]);
     const isBehind = this.#hasMissed && elements.length === 0;
     this.#hasMissed = elements.length === 0 && !isBehind;
     if (elements.length > 0) {
       if (!isAllowed) return false;
-      if (await this.#receipts.whenReady(calls.signal, (commit) => this.#delete(calls, oldest, elements, commit)))
-        return true;
+      const take = (commit: Commit): Promise<boolean> =>
+        this.#delete(calls, oldest, elements, (deletes, signal) => commit([...guard, ...deletes], signal));
+      if (await this.#receipts.whenReady(calls.signal, take)) return true;
     }
     this.#width = 1;
-    // After a conflict of several, it is not known which one is taken.
-    if (elements.length <= 1) this.#listing.drop(oldest.slice(0, 1));
+    // After a conflict of several, or with a guard, it is not known which one is taken.
+    if (elements.length <= (isGuarded ? 0 : 1)) this.#listing.drop(oldest.slice(0, 1));
     if (isBehind || this.#listing.length === 0) await this.#skipTaken();
     return this.#listing.length === 0;
   }
@@ -134,19 +139,20 @@ export class QueueConsumer<Bytes extends Uint8Array> {
     const wakeup = new Signal();
     const { watch, remove } = watchFor(this.#zk, this.#path, wakeup);
     try {
-      const exists = await this.#list({ watch, signal });
+      const queue = await this.#list({ watch, signal });
       // Taking an element fires the watch, which saves the request to remove it.
       if (this.#listing.length > 0) return void wakeup.wait(signal).catch(remove);
-      if (!exists && (await retry(() => this.#zk.exists(this.#path, { watch, signal }))) !== null) return remove();
-      await wakeup.wait(signal);
+      const isCreated = !queue && (await retry(() => this.#zk.exists(this.#path, { watch, signal }))) !== null;
+      if (!isCreated) await waitForWatch(this.#zk, wakeup, queue, signal);
+      remove();
     } catch (error) {
       remove();
       throw error;
     }
   }
 
-  /** False if the queue's node is missing. */
-  async #list(options: WatchOption = {}, syncs = false): Promise<boolean> {
+  /** Resolves with the stat of the queue's node, or with undefined if that is missing. */
+  async #list(options: WatchOption = {}, syncs = false): Promise<Stat | undefined> {
     const [zk, path] = [this.#zk, this.#path];
     try {
       const [, { children, stat }] = await retry(() =>
@@ -159,11 +165,11 @@ export class QueueConsumer<Bytes extends Uint8Array> {
       // The queue need not be empty if all listed elements were taken meanwhile.
       this.#listing = new Listing(zk, path, ordered.length > 0 ? ordered : listed);
       this.#listedAt = listedAt;
-      return true;
+      return stat;
     } catch (error) {
       if (!isZooKeeperError(error, "NONODE")) throw error;
       this.#listing = new Listing(zk, path);
-      return false;
+      return undefined;
     }
   }
 }

@@ -9,7 +9,9 @@ import type { AcquireOptions } from "../base/require.ts";
 import { childPath } from "../base/paths.ts";
 import { shared } from "../base/per-client.ts";
 import { copyOf, createIfMissing } from "../base/plain-node.ts";
+import { now } from "../base/instants.ts";
 import { ELEMENT_PREFIX, QueueConsumer } from "./queue-consumer.ts";
+import { SequenceNumbers } from "./sequence-numbers.ts";
 import { Receipts } from "../contention/receipts.ts";
 import { lenientSignalOf, requireClient, warnOfBadAcl } from "../base/require.ts";
 import { unlessAborted } from "../base/waiting.ts";
@@ -36,6 +38,7 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
   readonly #path: string;
   readonly #acl: readonly Acl[] | undefined;
   readonly #receipts: Receipts;
+  readonly #numbers: SequenceNumbers;
   readonly #consumer: QueueConsumer<Bytes>;
 
   /**
@@ -51,10 +54,14 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
     this.#path = path;
     this.#acl = options.acl;
     this.#receipts = new Receipts(zk, path, options.acl);
+    this.#numbers = new SequenceNumbers(zk, path);
     this.#consumer = new QueueConsumer(zk, path, options.acl);
   }
 
-  /** Appends an element. Null is stored as empty. */
+  /**
+   * Appends an element. Null is stored as empty. After 2^31 - 1 elements the queue has used up its sequence numbers: this
+   * then rejects with a RangeError and adds nothing, while `take` still empties the queue.
+   */
   async offer(data: Data, options?: AcquireOptions): Promise<void> {
     const signal = lenientSignalOf("Queue.offer", options);
     // Copied, because the write may wait. Never null: Curator's consumers lose an element without data.
@@ -94,12 +101,22 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
 
   async #append(element: WriteOperation, signal: AbortSignal | undefined): Promise<void> {
     const create = (): Promise<void> => createIfMissing(this.#zk, this.#path, null, this.#acl);
+    const requireNumber = (): Promise<void> => unlessAborted(this.#numbers.requireOne(), signal);
     for (;;) {
       signal?.throwIfAborted();
+      if (this.#numbers.mayBeUsedUp) await requireNumber();
       try {
-        return void (await this.#receipts.commit([element], signal));
+        const sentAt = now();
+        const created = (await this.#receipts.commit([element], signal))?.[0];
+        if (created?.type === "create") this.#numbers.noteUsed(Number(created.path.slice(element.path.length)), sentAt);
+        return;
       } catch (error) {
-        if (!isZooKeeperError(error, "NONODE") || error.outcomeUnknown) throw error;
+        if (!isZooKeeperError(error, "NONODE", "NODEEXISTS") || error.outcomeUnknown) throw error;
+        if (error.code === "NODEEXISTS") {
+          // Another offer may have got the last number meanwhile.
+          await requireNumber();
+          throw error;
+        }
       }
       await unlessAborted(shared(this.#zk, `create ${this.#receipts.purpose}`, create), signal);
     }

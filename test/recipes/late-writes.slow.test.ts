@@ -47,8 +47,8 @@ test("Mutex: a client that waits for a twin does not list a busy lock at each ch
     void stall("create2");
     await new Mutex(zk, "/app").run(() => {});
     let listings = 0;
-    const getChildren = zk.getChildren.bind(zk);
-    zk.getChildren = (...args) => (listings++, getChildren(...args));
+    const getChildren2 = zk.getChildren2.bind(zk);
+    zk.getChildren2 = (...args) => (listings++, getChildren2(...args));
     for (const end = world.now + SESSION / 5; world.now < end;) await new Mutex(other, "/app").run(() => {});
     expect(listings).toBeGreaterThan(0);
     expect(listings).toBeLessThanOrEqual(3);
@@ -221,8 +221,8 @@ test("PersistentNode: writes and closes while another client keeps changing its 
 test("late nodes: a busy path is listed ever more rarely", () =>
   withLateWrite(async ({ world, zk, other }) => {
     let listings = 0;
-    const getChildren = zk.getChildren.bind(zk);
-    zk.getChildren = (...args) => (listings++, getChildren(...args));
+    const getChildren2 = zk.getChildren2.bind(zk);
+    zk.getChildren2 = (...args) => (listings++, getChildren2(...args));
     Twins.expect(zk, "/app", "lost", { kept: undefined, unseen: 1 });
     for (let i = 0; i < 100; i++) await Promise.all([other.create(`/app/${i}`), world.sleep(SESSION / 10)]);
     expect(listings).toBeLessThan(40);
