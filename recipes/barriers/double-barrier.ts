@@ -1,3 +1,4 @@
+import { counterOf, isCounterFull, mayRepeat } from "../../core/client/counters.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Acl, Stat, WriteOperation, ZooKeeper } from "../../core/client/index.ts";
 import { isRetryable, retry } from "../base/retry.ts";
@@ -16,13 +17,17 @@ const READY = "ready";
 /** A member of ours, with a sequence number that is far from overflow. Curator's members have none. */
 const NUMBERED = /^_c_.{36}-[01]\d{9}$/;
 
+/** The unit of {@link patienceOf}: a fraction of the session timeout, up to so many milliseconds. */
+const PATIENCE = 1 / 20;
+const PATIENCE_MAX = 1000;
+
 interface Members {
   /** Sorted. */
   readonly names: readonly string[];
   readonly has: (name: string) => boolean;
   /** Their number, where a node and its twins count as one. */
   readonly distinct: number;
-  /** The last change of the list. */
+  /** No listed member is newer. */
   readonly zxid: number;
 }
 
@@ -33,6 +38,9 @@ interface Members {
  * The barrier opens on the zxid of its `ready` node, never on a watch event, so neither a spurious event nor a `ready`
  * node left by dead members opens it; Curator's members do pass a stale one. A lost reply or an abort leaves no orphan
  * or duplicate. A member whose node is deleted while it enters creates another.
+ *
+ * The newest member lists the others and opens the barrier. If it stalls or dies first, the members that saw the barrier
+ * full take over, normally after a second. To leave, every member lists the others, as in Curator.
  */
 export class DoubleBarrier {
   readonly #zk: ZooKeeper;
@@ -126,6 +134,7 @@ export class DoubleBarrier {
       hasChanged = true;
       wakeup.notify();
     };
+    let takeOver: ReturnType<typeof setTimeout> | undefined;
     const opens = (ready: Stat | null): boolean => ready !== null && ready.mzxid > own.czxid;
     for (;;) {
       wakeup = new Signal();
@@ -138,14 +147,14 @@ export class DoubleBarrier {
           zk.getData(own.path, { watch: onOwn }),
         ]);
         if (opens(ready)) return true;
-        const seemsFull = (barrier?.numChildren ?? 0) - (ready === null ? 0 : 1) >= this.#count;
-        if (seemsFull && (await this.#members()).distinct >= this.#count) {
+        const seemsFull = barrier !== null && barrier.numChildren - (ready === null ? 0 : 1) >= this.#count;
+        // A member leaves the listing to a newer one only once.
+        const patience = seemsFull && takeOver === undefined ? patienceOf(zk, own, barrier) : 0;
+        if (patience > 0) takeOver = setTimeout(wakeup.notify, patience);
+        else if (seemsFull && (await this.#members()).distinct >= this.#count) {
           if ((await shared(zk, `open ${this.#path}`, () => this.#open(own))) && !hasChanged) return true;
           continue;
-        }
-        // An older member shows that the barrier opened for this round. Otherwise `ready` was left by dead members.
-        if (ready !== null && (await shared(zk, `oldest ${this.#path}`, () => this.#oldest())) < ready.mzxid)
-          return true;
+        } else if (ready !== null && (await this.#hasOpened(ready))) return true;
         await wakeup.wait(signal);
         if (opens(await shared(zk, `ready ${this.#path}`, () => retry(() => zk.exists(this.#ready)))) && !hasChanged)
           return true;
@@ -155,6 +164,7 @@ export class DoubleBarrier {
         ignoreMissing(error);
         return false;
       } finally {
+        clearTimeout(takeOver);
         remove();
       }
     }
@@ -186,8 +196,14 @@ export class DoubleBarrier {
       const names = children.filter((name) => name !== READY).sort((a, b) => (a < b ? -1 : 1));
       const all = new Set(names);
       const distinct = new Set(names.map(protectionOf)).size;
-      return { names, has: (name) => all.has(name), distinct, zxid: stat.pzxid };
+      const zxid = isCounterFull(stat) ? this.#zk.lastZxidSeen : stat.pzxid;
+      return { names, has: (name) => all.has(name), distinct, zxid };
     });
+  }
+
+  /** An older member shows that the barrier opened for this round. Otherwise `ready` was left by dead members. */
+  async #hasOpened(ready: Stat): Promise<boolean> {
+    return (await shared(this.#zk, `oldest ${this.#path}`, () => this.#oldest())) < ready.mzxid;
   }
 
   /** The lowest czxid of a member. */
@@ -226,6 +242,16 @@ export class DoubleBarrier {
     await retry(() => this.#zk.multi(deletions)).catch(ignoreMissing);
     await removeOwnNode(this.#zk, own);
   }
+}
+
+/**
+ * For how many milliseconds a member leaves it to newer ones to list the members, which only one needs to do. With each
+ * unit of time, twice as many take over. A member whose number may repeat cannot tell whether another is newer.
+ */
+function patienceOf(zk: ZooKeeper, own: OwnNode, barrier: Stat): number {
+  const sequence = Number(nodeName(own.path).slice(protectionOf(nodeName(own.path)).length));
+  const newer = mayRepeat(sequence) ? 0 : counterOf(barrier) - 1 - sequence;
+  return newer > 0 ? Math.ceil(Math.min(PATIENCE * zk.sessionTimeout, PATIENCE_MAX) * (1 + Math.log2(newer))) : 0;
 }
 
 function ignoreMissing(error: unknown): void {
