@@ -1,4 +1,5 @@
 import { isZooKeeperError } from "../../../core/client/index.ts";
+import type { ZooKeeper } from "../../../core/client/index.ts";
 import { Counter, DoubleBarrier, Queue } from "../../../recipes/index.ts";
 import type { AcquireOptions } from "../../../recipes/index.ts";
 import { eventually } from "../../../testing/index.ts";
@@ -27,6 +28,18 @@ class Ledger {
   }
 }
 
+/** Offers as Curator does, whose producers go on when the queue has used up its sequence numbers. */
+async function offerAnyway(zk: ZooKeeper, path: string, element: string, { sleep }: Environment): Promise<void> {
+  for (let attempts = 1; ; attempts++) {
+    try {
+      return void (await zk.create(`${path}/qn-`, element, { mode: "persistent_sequential" }));
+    } catch (error) {
+      if (!isZooKeeperError(error, "NODEEXISTS") || attempts === 10) throw error;
+    }
+    await sleep(20);
+  }
+}
+
 const queue: Claim = {
   name: "queue",
   body(world, setting) {
@@ -39,7 +52,14 @@ const queue: Claim = {
         await setting.each(async () => {
           for (let count = 0; count < 5; count++) {
             const element = `${name} ${crypto.randomUUID()}`;
-            await offers.call(env, (options) => own.offer(element, options).then(() => offered.push(element)));
+            const offer = (how: (options: AcquireOptions) => Promise<void>): Promise<unknown> =>
+              offers.call(env, (options) => how(options).then(() => offered.push(element)));
+            await offer((options) => own.offer(element, options)).catch(async (error: unknown) => {
+              if (!(error instanceof RangeError)) throw error;
+              await offer(() => offerAnyway(zk, setting.path("/queue"), element, env)).catch((again: unknown) => {
+                if (!isZooKeeperError(again, "NODEEXISTS", "CONNECTIONLOSS", "REQUESTTIMEOUT")) throw again;
+              });
+            });
             await env.sleep(env.random() * 300);
           }
         });

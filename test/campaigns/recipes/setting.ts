@@ -17,6 +17,9 @@ const SETTINGS: readonly { chroot?: string; existing?: string; odd?: string; bur
   { burst: 40 },
 ];
 
+/** For a run that starts from old-tree.ts, which has only the plain paths. */
+export const OLD_SETTINGS: typeof SETTINGS = [{}, { burst: 3 }, {}, { burst: 8 }];
+
 export class Setting {
   readonly #world: World;
   readonly #odd: string;
@@ -25,8 +28,8 @@ export class Setting {
   /** How many calls each process makes at once. */
   readonly burst: number;
 
-  constructor(world: World) {
-    const { chroot = "", existing, odd = "", burst = 1 } = SETTINGS[world.seed % SETTINGS.length]!;
+  constructor(world: World, settings = SETTINGS) {
+    const { chroot = "", existing, odd = "", burst = 1 } = settings[world.seed % settings.length]!;
     [this.#world, this.chroot, this.#odd, this.burst] = [world, chroot, odd, burst];
     this.#isPrepared = existing === undefined;
     const prepare = async ({ connect }: Environment): Promise<void> => {
