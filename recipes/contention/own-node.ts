@@ -4,6 +4,7 @@
  *
  * After a lost reply, the node is looked up by its UUID before the create is repeated. Each create has its own UUID, so
  * a match is never left over from an earlier session. If there is no match, the node may still appear: see twins.ts.
+ * The repeated create then has `retry<n>-` before the prefix, because a full parent would give both the same name.
  */
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Acl, CreateMode, Data, WriteOperation, ZooKeeper } from "../../core/client/index.ts";
@@ -44,13 +45,12 @@ export async function createOwnNode(
   parentMode?: CreateMode,
 ): Promise<OwnNode> {
   const protection = `_c_${crypto.randomUUID()}-`;
-  const path = childPath(parent, protection + prefix);
   const { data = "", acl } = options;
-  const node = { type: "create", path, data, acl, mode: "ephemeral_sequential" } as const;
+  const mode = "ephemeral_sequential";
   const sentAt = now();
-  const attempt = async (parents: readonly WriteOperation[]): Promise<OwnNode | undefined> => {
-    if (parents.length > 0) return void (await zk.multi([...parents, node]));
-    const created = await zk.create2(path, data, { acl, mode: node.mode, ...ONCE });
+  const attempt = async (path: string, parents: readonly WriteOperation[]): Promise<OwnNode | undefined> => {
+    if (parents.length > 0) return void (await zk.multi([...parents, { type: "create", path, data, acl, mode }]));
+    const created = await zk.create2(path, data, { acl, mode, ...ONCE });
     return { path: created.path, czxid: created.stat.czxid, sentAt };
   };
   let own: OwnNode | undefined;
@@ -58,8 +58,9 @@ export async function createOwnNode(
   try {
     while (own === undefined) {
       signal?.throwIfAborted();
+      const path = childPath(parent, protection + (unseen > 0 ? `retry${unseen}-` : "") + prefix);
       try {
-        own = await withParents(zk, path, acl, attempt, parentMode);
+        own = await withParents(zk, path, acl, (parents) => attempt(path, parents), parentMode);
       } catch (error) {
         if (!(await isRetryable(error))) throw error;
         // It was refused, or never sent.
