@@ -148,8 +148,9 @@ export class DoubleBarrier {
         ]);
         if (opens(ready)) return true;
         const seemsFull = barrier !== null && barrier.numChildren - (ready === null ? 0 : 1) >= this.#count;
-        // A member leaves the listing to a newer one only once.
-        const patience = seemsFull && takeOver === undefined ? patienceOf(zk, own, barrier) : 0;
+        // Only once, and not if the barrier may be open: the older members that show that could leave meanwhile.
+        const mayWait = seemsFull && ready === null && takeOver === undefined;
+        const patience = mayWait ? patienceOf(zk, own, barrier) : 0;
         if (patience > 0) takeOver = setTimeout(wakeup.notify, patience);
         else if (seemsFull && (await this.#members()).distinct >= this.#count) {
           if ((await shared(zk, `open ${this.#path}`, () => this.#open(own))) && !hasChanged) return true;
@@ -249,7 +250,7 @@ export class DoubleBarrier {
  * unit of time, twice as many take over. A member whose number may repeat cannot tell whether another is newer.
  */
 function patienceOf(zk: ZooKeeper, own: OwnNode, barrier: Stat): number {
-  const sequence = Number(nodeName(own.path).slice(protectionOf(nodeName(own.path)).length));
+  const sequence = Number(/-(-?\d+)$/.exec(own.path)?.[1]);
   const newer = mayRepeat(sequence) ? 0 : counterOf(barrier) - 1 - sequence;
   return newer > 0 ? Math.ceil(Math.min(PATIENCE * zk.sessionTimeout, PATIENCE_MAX) * (1 + Math.log2(newer))) : 0;
 }

@@ -83,3 +83,12 @@ test.each([
     expect(seen.listings).toBeLessThanOrEqual(MEMBERS);
   }),
 );
+
+test("a member that arrives at an open barrier does not wait for a newer one", () =>
+  withMembers(async ({ world, other, seen, enter, addNewest }) => {
+    await new DoubleBarrier(other, "/barrier", 1).enter();
+    addNewest(() => other.create(`/barrier/${crypto.randomUUID()}`, "", { mode: "ephemeral" }));
+    enter(1);
+    await world.sleep(500);
+    expect(seen.entered).toBe(MEMBERS);
+  }));
