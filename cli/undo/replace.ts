@@ -1,4 +1,7 @@
-/** Writes the data and ACLs of nodes that exist. Each write is on condition of the version from the preview. */
+/**
+ * Writes the data and ACLs of nodes that exist. Each write is on condition of the version from the preview. The exception
+ * is an ACL whose version is -1: a setACL can neither name that version nor be part of a transaction.
+ */
 import { ifVersion } from "../../core/client/counters.ts";
 import { isZooKeeperError } from "../../core/client/errors.ts";
 import { Perms } from "../../core/protocol/data.ts";

@@ -4,14 +4,15 @@ import type { Acl, Data, NodeData, Stat, ZooKeeper } from "../../core/client/ind
 import { retry } from "./retry.ts";
 import { withParents } from "./parents.ts";
 
-/** Safe to retry: NODEEXISTS counts as success. */
+/** Safe to retry: NODEEXISTS counts as success. Missing parents get `acl`. */
 export async function createIfMissing(
   zk: ZooKeeper,
   path: string,
   data: Data,
   acl: readonly Acl[] | undefined,
+  ownAcl: readonly Acl[] | undefined = acl,
 ): Promise<void> {
-  const node = { type: "create", path, data, acl } as const;
+  const node = { type: "create", path, data, acl: ownAcl } as const;
   try {
     await withParents(zk, path, acl, (parents) => retry(() => zk.multi([...parents, node])));
   } catch (error) {

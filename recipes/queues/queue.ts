@@ -113,7 +113,7 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
       } catch (error) {
         if (!isZooKeeperError(error, "NONODE", "NODEEXISTS") || error.outcomeUnknown) throw error;
         if (error.code === "NODEEXISTS") {
-          // Another offer may have got the last number meanwhile.
+          this.#numbers.noteTakenName();
           await requireNumber();
           throw error;
         }

@@ -41,25 +41,28 @@ export class SequenceNumbers {
     this.#note(mayRepeat(sequence) ? 0 : SEQUENCE_MAX - sequence - 1, at);
   }
 
-  /** Rejects with a RangeError if no number is left. It resolves if this client may not read the queue's node. */
+  /** An element could not be created, because its name was taken. */
+  noteTakenName(): void {
+    this.#note(0, now());
+  }
+
+  /** Rejects with a RangeError if no number is left. A client that may not read the queue's node goes by its own offers. */
   async requireOne(): Promise<void> {
-    if ((await shared(this.#zk, `numbers ${this.#path}`, () => this.#readLeft())) !== 0) return;
+    await shared(this.#zk, `numbers ${this.#path}`, () => this.#read());
+    if (sightingsOf(this.#zk).get(this.#path)?.left !== 0) return;
     throw new RangeError(
       `${this.#path} has used up its sequence numbers, so the element was not added. ` +
         "Offer to a queue with a new path, and let the consumers empty this one before they move there.",
     );
   }
 
-  async #readLeft(): Promise<number | undefined> {
+  async #read(): Promise<void> {
     const at = now();
     try {
       const stat = await existsCurrent(this.#zk, this.#path);
-      const left = SEQUENCE_MAX - (stat === null ? 0 : counterOf(stat));
-      this.#note(left, at);
-      return left;
+      this.#note(SEQUENCE_MAX - (stat === null ? 0 : counterOf(stat)), at);
     } catch (error) {
-      if (isZooKeeperError(error, "NOAUTH")) return undefined;
-      throw withKnownOutcome(error);
+      if (!isZooKeeperError(error, "NOAUTH")) throw withKnownOutcome(error);
     }
   }
 

@@ -3,8 +3,18 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { CREATOR_ALL_ACL, Perms } from "../../core/client/index.ts";
 import { connect } from "../../net/connect.ts";
-import { Counter, DoubleBarrier, GroupMember, Queue, Semaphore, Sessions, SharedValue } from "../../recipes/index.ts";
+import {
+  Counter,
+  DoubleBarrier,
+  GroupMember,
+  Mutex,
+  Queue,
+  Semaphore,
+  Sessions,
+  SharedValue,
+} from "../../recipes/index.ts";
 import { FencedWrites } from "../../recipes/late-writes/fenced-writes.ts";
 import { Twins } from "../../recipes/late-writes/twins.ts";
 import { LossyProxy } from "../support/lossy-proxy.ts";
@@ -24,7 +34,12 @@ const named = (names: string[], end) => names.map((name) => [`/${name}`, end]);
 const COUNTERS = Object.fromEntries([
   ...VERSIONS.flatMap((version) => named([`counter${version}`, `value${version}`], { version })),
   ...named(["set", "delete", "replace"], { version: -1 }),
-  ...named("watched retried refusing repeating waiting twins group barrier tried tried/leases".split(" "), FULL),
+  ...named(
+    "watched retried refusing repeating waiting twins group barrier late identities unreadable tried tried/leases".split(
+      " ",
+    ),
+    FULL,
+  ),
   ...named([...Object.keys(LOCKS), "Semaphore/locks", "Semaphore/leases", "filling", "shared"], NEARLY_FULL),
   ["/young", {}],
 ]);
@@ -147,7 +162,9 @@ export function testOldNodes(start): void {
     const getChildren = zk.getChildren.bind(zk);
     zk.getChildren = async (parent) => {
       const loser = await other.create(`${parent}/loser-lease-`, "", { mode: "ephemeral_sequential" });
-      return getChildren(parent).finally(() => other.delete(loser));
+      const names = await getChildren(parent);
+      await other.delete(loser);
+      return names;
     };
     expect(await new Semaphore(zk, "/tried", 1).tryAcquire()).toMatchObject({ held: true });
   });
@@ -158,6 +175,18 @@ export function testOldNodes(start): void {
     Twins.expect(zk, "/twins", protection, { kept: undefined, unseen: 1 });
     await whileAway(() => other.create(`/twins/${protection}`, "", { mode: "persistent_sequential" }));
     await until("the twin is removed", async () => (await other.getChildren("/twins")).length === 0, 20_000);
+  });
+
+  test("Mutex: a late create under a full parent does not get the name of a released lock, and is removed", async () => {
+    const { zk, link } = await distantClient();
+    const create2 = zk.create2.bind(zk);
+    const sent = [];
+    zk.create2 = (...args) => (sent.push(args), create2(...args));
+    link.loseRequest("/late/");
+    const lock = await new Mutex(zk, "/late").acquire();
+    await lock.release();
+    expect((await create2(...sent[0])).path).not.toBe(lock.path);
+    await until("the twin is removed", async () => (await zk.getChildren("/late")).length === 0, 20_000);
   });
 
   test("GroupMember lists each member of a full parent, also one that joins during a reconnect", async () => {
@@ -224,6 +253,23 @@ export function testOldNodes(start): void {
     };
     taken.push(await new Queue(slow, "/repeating").take(UTF8));
     expect(taken).toEqual(["first", "second"]);
+  });
+
+  test("Queue: consumers with different identities take from a full queue", async () => {
+    await (await client()).create("/identities-receipts");
+    for (const user of ["ann", "bob"]) {
+      const zk = await client();
+      await zk.addAuth("digest", `${user}:secret`);
+      await offerAnyway(zk, "/identities", user);
+      expect(await new Queue(zk, "/identities", { acl: CREATOR_ALL_ACL }).take(UTF8)).toBe(user);
+    }
+  });
+
+  test("Queue: a producer that may not read a full queue is refused once a name shows that", async () => {
+    const [first, second] = [await client(), await client()];
+    await first.setACL("/unreadable", [{ scheme: "world", id: "anyone", perms: Perms.CREATE }]);
+    await new Queue(first, "/unreadable").offer("the last");
+    for (const zk of [first, second]) await expect(new Queue(zk, "/unreadable").offer("x")).rejects.toThrow(USED_UP);
   });
 
   test("Queue: a take gets an element that is added to a full queue during a reconnect", async () => {
