@@ -4,6 +4,7 @@ import type { Context, DiskError, FileName } from "../../../core/actor.ts";
 import { adler32 } from "../../../core/base/checksums.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { NO_BUGS } from "../../../core/mutants.ts";
 import { intactEntries } from "../../../core/storage/log-scan.ts";
 import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
@@ -420,4 +421,11 @@ test("txn log: a reader that has reached a half-written entry finds it once it i
 test("txn log: a scan of damaged bytes finds only entries whose frame is right, and that can hold a txn", () => {
   const entries = [...[0, 5, 52].map((at) => entryOf(1, 1).with(at, 7)), entryOf(1, 1, 24), entryOf(1, 1)];
   expect(Array.from(intactEntries(Buffer.concat(entries)), ({ offset }) => offset)).toEqual([3 * 53 + 37]);
+});
+
+test("a txn out of zxid order is refused, also if servers behave as Apache's or as an earlier release", () => {
+  for (const bugs of [NO_BUGS, { ...NO_BUGS, syncNotConfirmed: true }]) {
+    const log = new TxnLog(configWith(), 0 as Zxid, bugs);
+    expect(() => append(new MemoryDisk(), log, 2, 1)).toThrow("txns are logged in zxid order");
+  }
 });
