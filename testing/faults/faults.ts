@@ -39,6 +39,8 @@ export const GENERATED: WeakSet<object> = new WeakSet();
 
 /** The session timeout that default durations are chosen for. */
 export const DEFAULT_SESSION: Millis = 2000;
+/** The default, for that session. */
+export const FAULT_PERIOD: Millis = 3000;
 
 /** Stretches a default duration for sessions longer than the default. */
 export function scaled(duration: Millis, { sessionTimeout = 0 }: { readonly sessionTimeout?: Millis }): Millis {

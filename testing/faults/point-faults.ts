@@ -3,6 +3,7 @@ import { isolate } from "../../sim/faults/records.ts";
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { PointType } from "../runtime/points.ts";
+import { scaled } from "./faults.ts";
 
 /** A fault point, with the state of the run that its faults depend on. */
 export interface Site {
@@ -21,6 +22,8 @@ export interface Site {
   readonly session: Millis | undefined;
   /** The longest session timeout of any process. */
   readonly longestSession: Millis;
+  /** A follower that lags for longer would stop serving. */
+  readonly longestLag: Millis;
   readonly handlesSigterm: boolean;
   readonly target?: "apache" | undefined;
 }
@@ -35,19 +38,33 @@ interface PointFault {
   readonly endsSession?: true;
   /** `lasts`: the duration, if the search has chosen one. */
   readonly records: (site: Site, lasts: Millis | undefined) => Fault[];
+  readonly sequels?: (site: Site) => Sequel[];
+}
+
+/** A part of a fault that strikes some time after its point. */
+interface Sequel {
+  readonly after: Millis;
+  readonly fault: Fault;
 }
 
 /** How long a crashed process stays down: so briefly that its old session is still open after the restart. */
 const RESTART: Millis = 50;
-/** The delay of a lagging follower. It is below the default `syncLimit`, so that the follower keeps serving. */
+/** The least delay of a lagging follower, and that for the default session. */
 const LAG: Millis = 350;
 /** Covers the random delays of a client before two attempts to connect. */
 const RECONNECT_DELAYS: Millis = 320;
+/** The time for a client to try all servers. Libraries wait for up to a second between two rounds. */
+const ROUND_OF_SERVERS: Millis = 1100;
 
 const hasSession = ({ session }: Site): boolean => session !== undefined;
 const cut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, to: peer!, how: "reset" });
 /** Long enough for the session to expire and a successor to make progress. */
 const pastExpiry = ({ session, longestSession }: Site): Millis => Math.ceil((session ?? longestSession) * 1.25) + 700;
+const halfCut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, to: peer!, how: "half" });
+const lagAt = ({ longestSession, longestLag }: Site): Millis =>
+  Math.max(LAG, Math.min(scaled(LAG, { sessionTimeout: longestSession }), longestLag));
+/** By then a client has returned to its server with a handshake, if all others refuse it. */
+const handshakeTime = ({ session }: Site): Millis => Math.min(Math.ceil(session! / 3), ROUND_OF_SERVERS);
 
 const followersOf = ({ servers, leader }: Site): string[] =>
   leader === undefined ? [] : servers.filter((server) => server !== leader);
@@ -81,8 +98,9 @@ const APACHE_FAULTS: Readonly<Record<string, PointFault>> = {
     weights: { request: 3 },
     applies: (site) => site.isWrite && isAtApacheFollower(site),
     records(site, backoff = 0) {
-      // The client returns to the follower, waits there for a third of its session, and then resumes it elsewhere.
-      const attempt = Math.ceil(site.session! / 3);
+      // The client returns to the follower, loses that connection too, and then resumes its session elsewhere.
+      const attempt = handshakeTime(site);
+      const stall = attempt + RECONNECT_DELAYS;
       const refuse = (host: string): Fault => ({
         kind: "refuse",
         host,
@@ -91,11 +109,17 @@ const APACHE_FAULTS: Readonly<Record<string, PointFault>> = {
         lasts: attempt,
       });
       return [
-        { kind: "block", from: site.peer!, to: site.leader!, lasts: attempt + RECONNECT_DELAYS + backoff },
+        {
+          kind: "block",
+          from: site.peer!,
+          to: site.leader!,
+          lasts: Math.max(stall, Math.min(stall + backoff, site.longestLag)),
+        },
         ...othersOf(site).map(refuse),
-        { kind: "cut", from: site.process, to: site.peer!, how: "half" },
+        halfCut(site),
       ];
     },
+    sequels: (site) => [{ after: handshakeTime(site), fault: halfCut(site) }],
   },
 };
 export const APACHE_FAULT_NAMES: readonly string[] = Object.keys(APACHE_FAULTS);
@@ -137,7 +161,7 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
       const { leader, peer, longestSession } = site;
       const followers = followersOf(site);
       const to = followers.find((server) => server === peer) ?? followers[0]!;
-      return [{ kind: "slow", from: leader!, to, by: LAG, lasts: longestSession }];
+      return [{ kind: "slow", from: leader!, to, by: lagAt(site), lasts: longestSession }];
     },
   },
   "lagging-reader": {
@@ -145,7 +169,7 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
     weights: { request: 3 },
     applies: (site) => site.isWrite && site.servers.length > 2 && readersServer(site) !== undefined,
     records: (site) => [
-      { kind: "slow", from: site.leader!, to: readersServer(site)!, by: LAG, lasts: site.longestSession },
+      { kind: "slow", from: site.leader!, to: readersServer(site)!, by: lagAt(site), lasts: site.longestSession },
     ],
   },
   "uncommitted-write": {
@@ -154,10 +178,10 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
     applies: (site) => site.isWrite && hasSession(site) && followersOf(site).length > 0,
     records(site) {
       // The client must have time to resume its session at a follower, which has to ask the leader.
-      const by = Math.min(LAG, Math.ceil(site.session! / 4));
+      const by = Math.min(lagAt(site), Math.ceil(site.session! / 4));
       const late = followersOf(site).map((to): Fault => ({ kind: "slow", from: site.leader!, to, by, lasts: 2 * by }));
       // Unlike a reset at both ends, this lets the request arrive.
-      return [...late, { kind: "cut", from: site.process, to: site.peer!, how: "half" }];
+      return [...late, halfCut(site)];
     },
   },
   SIGTERM: {
@@ -226,6 +250,10 @@ export function longestDelayAt({ session }: { readonly session: Millis }): Milli
 
 export function keepsSession(fault: string): boolean {
   return POINT_FAULTS[fault]?.endsSession !== true;
+}
+
+export function sequelsAt(site: Site, name: string): Sequel[] {
+  return POINT_FAULTS[name]?.sequels?.(site) ?? [];
 }
 
 export function faultsAt(site: Site, name: string, lasts?: Millis): Fault[] {

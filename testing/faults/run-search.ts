@@ -25,6 +25,15 @@ export interface ProcessPoint extends FaultPoint, Pick<Passed, "type"> {
   readonly scheduleOf: (fault: string, lasts?: Millis) => ScheduledFault[];
 }
 
+/** A fault at a point that a run with this seed passes before any other fault. */
+export interface Target {
+  readonly seed: number;
+  readonly when: CallPoint;
+  readonly fault: string;
+  /** The second argument of `scheduleOf`. */
+  readonly lasts?: Millis | undefined;
+}
+
 /** The part of the fault period that a schedule is generated for. */
 export interface Span {
   readonly offset: Millis;
@@ -45,6 +54,6 @@ export interface RunSearch {
   readonly span?: Span | undefined;
   /** Called when a process reads a wall clock that a fault may set. `at` is the world's time. */
   readonly onWallReading?: (process: string, at: Millis) => void;
-  /** Returns the faults to inject at the point. */
+  /** Returns the faults to inject at the point, or at a later time if their trigger says so. */
   readonly choose: (point: ProcessPoint, state: RunState) => readonly ScheduledFault[];
 }

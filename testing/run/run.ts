@@ -9,7 +9,7 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { keepTripwires } from "../../sim/world/kernel/tripwires.ts";
 import type { Supervisor } from "../world/supervisor.ts";
 import { TEST } from "../process/simulated-process.ts";
-import { scaled } from "../faults/faults.ts";
+import { FAULT_PERIOD, scaled } from "../faults/faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
 import { matchKnown } from "../base/known.ts";
 import { reportDroppedAssertions, stopAtSavedAssertion } from "./dropped-assertions.ts";
@@ -18,7 +18,7 @@ import { reportExcused } from "./giving-up.ts";
 import { reportUnfinished } from "./unfinished.ts";
 import { armSchedule, isDrawn } from "./schedule.ts";
 import { catchUncaught } from "../runtime/uncaught.ts";
-import { syncLimitLikeApache } from "../backend/apache.ts";
+import { syncLimitOf } from "../backend/server-settings.ts";
 import { SimulatedBackend } from "../backend/simulated.ts";
 import type { Violation } from "../base/violation.ts";
 import { LIVENESS } from "../base/violation.ts";
@@ -50,7 +50,6 @@ export interface RunObserver {
   detach?(): void;
 }
 
-export const FAULT_PERIOD: Millis = 3000;
 /** How long services run after the fault period, at least. */
 const RECOVERY: Millis = 1000;
 const DONE_WITHIN: Millis = 30_000;
@@ -244,6 +243,5 @@ export function withServerSettings(plan: RunPlan): RunPlan {
     ...plan.config,
   };
   if (plan.target !== "apache") return { ...plan, config };
-  const syncLimit = plan.ensemble?.syncLimit ?? syncLimitLikeApache(config);
-  return { ...plan, config, ensemble: { ...plan.ensemble, syncLimit } };
+  return { ...plan, config, ensemble: { ...plan.ensemble, syncLimit: syncLimitOf(plan) } };
 }

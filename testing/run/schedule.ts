@@ -5,8 +5,10 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
+import { faultAt } from "../../sim/faults/records.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
+import { longestLagOf } from "../backend/server-settings.ts";
 import type { PlannedFault, FaultScope } from "../faults/faults.ts";
 import {
   CLIENT_FAULTS,
@@ -22,7 +24,7 @@ import { TEST } from "../process/simulated-process.ts";
 import type { Runner } from "../world/runner.ts";
 import { drawEveryday } from "../faults/everyday.ts";
 import type { Site } from "../faults/point-faults.ts";
-import { delayNamesAt, faultNamesAt, faultsAt } from "../faults/point-faults.ts";
+import { delayNamesAt, faultNamesAt, faultsAt, sequelsAt } from "../faults/point-faults.ts";
 import type { ProcessPoint, RunSearch } from "../faults/run-search.ts";
 
 /** Servers expire sessions at their next tick. */
@@ -124,14 +126,18 @@ function injectAtPoints(
       delays: delayNamesAt(site, allowed),
       hasEphemeral: owners.has(when.process),
       expiries,
-      scheduleOf: (name, lasts) => faultsAt(site, name, lasts).map((fault) => ({ when, fault })),
+      scheduleOf: (name, lasts) => [
+        ...faultsAt(site, name, lasts).map((fault) => ({ when, fault })),
+        ...sequelsAt(site, name).map(({ after, fault }) => faultAt(from + point.at + after, fault)),
+      ],
     };
     const recovery = runner.now < runner.calls.placedUntil ? "recovering" : "recovered";
     const placed = choose(point, isAfterFaultPeriod ? "closed" : hasFaults ? recovery : "fresh");
     if (placed.some(({ fault }) => fault.kind === "crash" || ("lasts" in fault && fault.lasts > point.session)))
       cutOffAt.set(point.process, point.at);
     schedule.push(...placed);
-    return placed.map(({ fault }) => fault);
+    for (const sequel of placed.filter((one) => "at" in one.when)) runner.schedule(sequel, true);
+    return placed.filter((one) => "passes" in one.when).map(({ fault }) => fault);
   });
 }
 
@@ -153,6 +159,7 @@ function siteOf(runner: Runner, { process }: CallPoint, { type, peer, call }: Pa
     leader: runner.leader,
     session: supervisor.longestSession,
     longestSession: longest,
+    longestLag: longestLagOf(runner.plan),
     target: runner.plan.target,
     handlesSigterm: supervisor.process.actor!.events.listenerCount("SIGTERM") > 0,
   };

@@ -33,6 +33,8 @@ export interface Passed {
     readonly path: string;
     readonly isWrite: boolean;
     readonly isMulti?: boolean;
+    /** The write does more than to create, check or delete an ephemeral node of the process. */
+    readonly isLasting?: boolean;
     /** The reply says that an ephemeral node was created. */
     readonly isEphemeral?: boolean;
   };

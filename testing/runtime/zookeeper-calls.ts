@@ -7,13 +7,12 @@ import type { Reader } from "../../core/jute/reader.ts";
 import { OpCode, opName, requestType } from "../../core/protocol/op-codes.ts";
 import { eventName } from "../../sim/workload/watches.ts";
 import type { Deliveries } from "./deliveries.ts";
+import { EPHEMERAL_FLAGS, LastingWrites } from "./lasting-writes.ts";
 import type { Passed, PointListener } from "./points.ts";
 import { ClientDecoder } from "../../sim/wire/client-decoder.ts";
 import { serverAt } from "../../sim/wire/tap.ts";
 
 const REPLY_TO = "reply to ";
-/** Of `ephemeral` and `ephemeral_sequential`. */
-const EPHEMERAL_FLAGS = [1, 3];
 const SEQUENCE_DIGITS = 10;
 
 interface Connection {
@@ -34,6 +33,7 @@ export class ZooKeeperCalls {
   hasHadEvent = false;
   /** The paths of its requests that have created an ephemeral node. */
   readonly #ephemerals: Set<string> = new Set();
+  readonly #lastingWrites = new LastingWrites();
   /** The connections whose end would be a loss: their client has not closed its session. */
   readonly #needed = new Set<ConnId>();
   readonly #connections = new Map<ConnId, Connection>();
@@ -120,6 +120,7 @@ export class ZooKeeperCalls {
         }
         const row = requestType(type);
         if (!row?.faults) return;
+        const isLasting = row.kind === "write" && this.#lastingWrites.note(type, body);
         const { text, path } = describeCall(type, body);
         if (row.body === "create" && isEphemeralCreate(body)) ephemerals.add(xid);
         if (
@@ -128,7 +129,7 @@ export class ZooKeeperCalls {
         )
           cleanups.add(xid);
         if (row.body === "create" || type === OpCode.setData) this.#deliveries.writes();
-        const call = { path, isWrite: row.kind === "write", isMulti: row.body === "multi" };
+        const call = { path, isWrite: row.kind === "write", isMulti: row.body === "multi", isLasting };
         if (replies.size === 0) this.#waitsSince = this.#now();
         replies.set(xid, { type: call.isWrite ? "written" : "read", text: `${REPLY_TO}${text}`, peer, call });
         this.#onPoint({ type: "request", text, peer, call });

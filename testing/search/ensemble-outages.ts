@@ -29,7 +29,7 @@ export function planEnsembleOutages(passed: readonly ProcessPoint[], limits: Lim
   return [...long.flatMap((one, i) => [one, ...restarts.slice(i, i + 1)]), ...restarts.slice(long.length)];
 }
 
-/** After the last work has begun, before the first connection, and in the middle. */
+/** After the last work has begun, before the first connection, in the middle, and in place of the last write. */
 function longOutages(points: readonly ProcessPoint[], { kinds, period, isPeriodSet }: Limits): Schedule[] {
   const session = points.reduce((longest, point) => Math.max(longest, point.session), 0);
   const processes = [...new Set(points.map(({ process }) => process))];
@@ -39,13 +39,17 @@ function longOutages(points: readonly ProcessPoint[], { kinds, period, isPeriodS
   const calls = points.filter(({ type, at }) => (type === "request" || type === "idle") && at < latest);
   const requests = calls.filter(({ type }) => type === "request");
   const start = points.some(({ type }) => type === "connected") ? { at: 0 } : undefined;
-  return [...new Set([calls.at(-1)?.when, start, requests[requests.length >> 1]?.when])]
+  const outageAt = (when: ScheduledFault["when"]): ScheduledFault =>
+    kinds.includes("partition")
+      ? partitionAt(when, processes, ["servers"], { lasts })
+      : crashAt(when, "servers", { down: lasts });
+  const outages = [...new Set([calls.at(-1)?.when, start, requests[requests.length >> 1]?.when])]
     .filter((when) => when !== undefined)
-    .map((when) => [
-      kinds.includes("partition")
-        ? partitionAt(when, processes, ["servers"], { lasts })
-        : crashAt(when, "servers", { down: lasts }),
-    ]);
+    .map((when) => [outageAt(when)]);
+  // A request that has been sent still arrives, so only a cut keeps a write from the servers.
+  const writes = requests.filter(({ call, faults }) => call?.isWrite === true && faults.includes("lost-request"));
+  const write = writes.findLast(({ call }) => call?.isLasting) ?? writes.at(-1);
+  return write === undefined ? outages : [...outages, [...write.scheduleOf("lost-request"), outageAt(write.when)]];
 }
 
 /** At the first and then the last write of each kind. Ephemeral nodes come first, because they end with the old session. */

@@ -22,11 +22,12 @@ import { Outages } from "./outages.ts";
 import { keepsSession } from "../faults/point-faults.ts";
 import type { Race } from "./races.ts";
 import { findRaces, RaceQueue } from "./races.ts";
-import type { ProcessPoint, RunSearch } from "../faults/run-search.ts";
+import type { ProcessPoint, RunSearch, Target } from "../faults/run-search.ts";
 import { RunWarnings } from "../warnings/collect.ts";
 import { ApacheTargets } from "./apache-targets.ts";
 import { planEnsembleOutages } from "./ensemble-outages.ts";
 import type { Limits } from "./ensemble-outages.ts";
+import { UnfencedWrites } from "./unfenced-writes.ts";
 
 /** What distinguishes a run from the others of its test. */
 export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "learnedPeriod">;
@@ -65,12 +66,15 @@ const STRATEGIES = [
   "random", "points", "race", "everyday", "outage", "delays", "points", "race",
   "random", "points", "race", "points", "clock", "restart", "delays", "points",
 ] as const;
+type Strategy = (typeof STRATEGIES)[number];
 /** What the code does may depend on the seed, so the probe is repeated. */
 const PROBE_EVERY = 2 * STRATEGIES.length;
 /** Outages of the ensemble are slow, so they come last in each hundred runs, and get a twelfth of them. */
 const ROUND = 100;
 /** With `target: "apache"`, one run in this many has one of its faults. Each strategy gives up the same share. */
 const APACHE_EVERY = 5;
+/** The share of a round of runs after which `points` gives every second run to a pause that may show an unfenced write. */
+const UNFENCED_FROM = 1 / 3;
 
 export class Search {
   readonly warnings: RunWarnings = new RunWarnings();
@@ -87,6 +91,8 @@ export class Search {
   /** Those of them that it passed before any fault. */
   readonly #passedFresh: ProcessPoint[] = [];
   readonly #apacheTargets = new ApacheTargets();
+  readonly #unfencedWrites = new UnfencedWrites();
+  #latePointRuns = 0;
   #clock: ClockSteps | undefined;
   #clockSteps = 0;
   #everydayEvents = 0;
@@ -160,7 +166,7 @@ export class Search {
         yield* this.#outages.run(this.#lasting());
         continue;
       }
-      const run = { seed, ...this.#lasting(), ...(isGenerated && (this.#planForApache(nth) ?? this.#plan(strategy))) };
+      const run = { seed, ...this.#lasting(), ...(isGenerated && this.#planRun(nth, strategy)) };
       const outcome = yield run;
       const { hash, faults } = outcome;
       if (isGenerated) this.#learn(run.seed, outcome);
@@ -173,7 +179,20 @@ export class Search {
       this.warnings.raise("not-repeatable", { seed: first, differed: "behaved differently" });
   }
 
-  #plan(strategy: (typeof STRATEGIES)[number]): Partial<NextRun> {
+  #planRun(nth: number, strategy: Strategy): Partial<NextRun> {
+    const target = this.#options.count < PLANNED_FROM ? undefined : this.#takeTarget(nth, strategy);
+    return target === undefined ? this.#plan(strategy) : this.#planAt(target);
+  }
+
+  #takeTarget(nth: number, strategy: Strategy): Target | undefined {
+    // Without `target: "apache"`, no point has those faults.
+    const forApache = nth % APACHE_EVERY === 2 ? this.#apacheTargets.take() : undefined;
+    if (forApache !== undefined) return forApache;
+    const isLate = strategy === "points" && nth >= UNFENCED_FROM * Math.min(this.#options.count, ROUND);
+    return isLate && this.#latePointRuns++ % 2 === 0 ? this.#unfencedWrites.take() : undefined;
+  }
+
+  #plan(strategy: Strategy): Partial<NextRun> {
     const [planner, delays, prng] = [this.#planner, this.#delays, this.#prng];
     const atPoints = (choose: RunSearch["choose"]): Partial<NextRun> => ({ search: { draws: "nothing", choose } });
     if (strategy === "random" || strategy === "everyday") {
@@ -194,7 +213,10 @@ export class Search {
         return faults.filter(({ when }) => isSamePoint(when as CallPoint, point.when));
       };
       // With the same seed and faults, the run is the same up to the delay.
-      return { seed: race.seed, ...atPoints(choose) };
+      return {
+        seed: race.seed,
+        search: { draws: "nothing", given: faults.filter(({ when }) => "at" in when), choose },
+      };
     }
     if (delays.hasPoints && (strategy === "delays" || (strategy === "race" && prng.chance(1, 3))))
       return atPoints(this.#chooser(planner.observe(), delays.scattered()));
@@ -207,18 +229,13 @@ export class Search {
     return atPoints(this.#chooser(aim, prng.chance(1, 3) ? delays.afterFaults() : delays.observe()));
   }
 
-  /** Undefined without that option, because no point then has those faults. */
-  #planForApache(nth: number): Partial<NextRun> | undefined {
-    if (nth % APACHE_EVERY !== 2 || this.#options.count < PLANNED_FROM) return undefined;
-    const target = this.#apacheTargets.take();
-    if (target === undefined) return undefined;
-    const { seed, when, fault, backoff } = target;
+  #planAt({ seed, when, fault, lasts }: Target): Partial<NextRun> {
     const observe = this.#chooser(this.#planner.observe(), this.#delays.observe());
     const choose: RunSearch["choose"] = (point, state) => {
       observe(point, state);
       if (state !== "fresh" || !isSamePoint(when, point.when) || !point.faults.includes(fault)) return [];
       this.#planner.countTried(point.kind, fault);
-      return point.scheduleOf(fault, backoff);
+      return point.scheduleOf(fault, lasts);
     };
     return { seed, search: { draws: "nothing", choose } };
   }
@@ -271,7 +288,10 @@ export class Search {
   }
 
   #learn(seed: number, outcome: Outcome): void {
-    for (const point of this.#passedFresh.splice(0)) this.#apacheTargets.add(seed, point);
+    for (const point of this.#passedFresh.splice(0)) {
+      this.#apacheTargets.add(seed, point);
+      this.#unfencedWrites.add(seed, point);
+    }
     this.#horizon.learn(outcome.coverage.timing);
     if (this.#options.kinds.includes("partition")) this.#outages.learn(seed, outcome, this.#horizon.period);
   }
@@ -339,7 +359,8 @@ export class Search {
     const observe = this.#planner.observe();
     // Each run needs faults of its own, because the kit tracks them by identity.
     const given = faults.map(({ when, fault }) => ({ when, fault: { ...fault } }));
-    const waiting = new Set(given);
+    const atPoints = given.filter(({ when }) => "passes" in when);
+    const waiting = new Set(atPoints);
     const choose: RunSearch["choose"] = (point, state) => {
       if (waiting.size === 0 && state !== "closed" && placements.isOfRecovery(point, placement)) {
         observe(point, state);
@@ -350,7 +371,7 @@ export class Search {
     };
     const search: RunSearch = { draws: "nothing", isExhaustive: true, given, choose };
     const { coverage } = yield { seed: this.#options.first, search, ...this.#lasting() };
-    if (coverage.placed < given.length) return false;
+    if (coverage.placed < atPoints.length) return false;
     if (name === undefined) this.#delays.countTried(kind);
     else this.#planner.countTried(kind, name);
     return true;

@@ -22,7 +22,10 @@ export interface RunOptions extends Pick<BackendOptions, "servers" | "target" | 
    * - A wall clock that goes back (`stepWall`), in 6 of 100 runs, if a process's own code reads it.
    * - Rolling restarts of the servers, and the restart of a process just before its old session expires.
    * - The long outage (`partition` or `crash`), of 62 s and two session timeouts. With 54 runs or more, it is tried at
-   *   the start, in the middle and at the end of the work.
+   *   the start, in the middle and at the end of the work. With 78 runs or more and `cut`, it also loses the last write
+   *   that does more than to take or release an ephemeral node.
+   * - A pause past the session, as the only fault, when a process that has an ephemeral node is about to call another
+   *   process, use a file or log a line. It shows a write without a fencing token.
    * - A restart of all servers (`crash` and `cut`), for 1.5 session timeouts, at a write whose reply is lost.
    *   Assertions and properties always count in it. About one run in 12 has this restart or the long outage.
    * - A partition that outlasts a timeout of a process and, if the process retries, a longer one.
