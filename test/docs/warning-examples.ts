@@ -33,6 +33,8 @@ const LATE_WORK = { point: "ann: create /job", time: 80_000, more: undefined };
 const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
   "session-shortened": { requested: 30_000, granted: 2000 },
   "session-outlasts-faults": { granted: 30_000 },
+  "session-outlasts-period": { granted: 30_000, needed: 45_000 },
+  "session-outlasts-any-period": { granted: 60_000 },
   "unknown-option": { option: "restart", known: "daemon, restartAfter, env, args, freshModules" },
   "section-in-process": { name: "the lock" },
   "handled-bug": { event: "uncaughtException", error: "TypeError: work is not a function" },

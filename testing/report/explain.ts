@@ -12,7 +12,7 @@ import { breakpointFor } from "./breakpoint.ts";
 import { isPrecondition } from "../base/errors.ts";
 import { adviceFor, headlineOf } from "../base/violation.ts";
 import { muted } from "./console-output.ts";
-import { describeOutages } from "./outage-notes.ts";
+import { describeOutages, describeTarget } from "./outage-notes.ts";
 import { Recorder } from "./recorder.ts";
 import { replayCommand } from "./replay-command.ts";
 import { compareWithSaved, isOfOtherBuild, failureOf, pathOf, saveRun } from "./saved-run.ts";
@@ -49,9 +49,13 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
   if (isPrecondition(violation?.error)) throw violation!.error;
   const { timeline, page } = recorder.report(`${pathOf(plan)}-replay.html`, name, outcome);
   const advice = violation === undefined ? [] : adviceFor(violation, coverage.supervised);
-  const text = [...advice, ...coverage.warnings.notes, timeline, `${compareWithSaved(plan, outcome)}\n${page}`].join(
-    "\n\n",
-  );
+  const text = [
+    ...describeTarget(plan),
+    ...advice,
+    ...coverage.warnings.notes,
+    timeline,
+    `${compareWithSaved(plan, outcome)}\n${page}`,
+  ].join("\n\n");
   if (violation !== undefined) throw new SimulationError(text, violation, plan.seed, undefined);
   console.log(text);
   return coverage;
@@ -87,7 +91,8 @@ export async function explain(
   const paragraphs = [
     headlineOf(violation),
     ...findings,
-    ...describeOutages(failed),
+    ...describeTarget(plan),
+    ...describeOutages(plan, failed),
     ...adviceFor(violation, failed.coverage.supervised),
   ];
   if (!isSame || again.hash !== failed.hash) {

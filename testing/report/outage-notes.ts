@@ -1,20 +1,47 @@
-/** What the report of a failure says about the outages that the kit has generated in its run. */
+/** What the report of a failure says about the servers, and about the outages that the kit has generated in its run. */
+import type { Millis } from "../../core/actor.ts";
+import type { Fault } from "../../sim/faults/table.ts";
+import type { CallPoint } from "../../sim/faults/when.ts";
+import { tickTimeOf } from "../backend/server-settings.ts";
 import { isBug } from "../base/errors.ts";
-import { isEnsembleOutage } from "../faults/faults.ts";
+import { DEFAULT_SESSION, isEnsembleOutage } from "../faults/faults.ts";
 import type { Outcome } from "../run/run.ts";
+import { allowsExpiry, periodWithoutOutage } from "../state/long-outage.ts";
+import type { RunPlan } from "../state/plan.ts";
 import { isTimerPoint } from "../triggers/timeouts.ts";
 
-export function describeOutages({ drawn, faults, violation, coverage }: Outcome): string[] {
-  const limit = `${coverage.timing.period.isExplicit ? "A shorter" : "The option"} faultPeriod limits the length of outages.`;
-  const period = coverage.timing.longOutage?.periodWithout;
-  const leaveOut = period === undefined ? limit : `With faultPeriod: ${period}, the test leaves this outage out.`;
+export function describeTarget({ target }: Pick<RunPlan, "target">): string[] {
+  if (target !== "apache") return [];
+  return [`The run had target: "apache", so its servers promised only what Apache's do.`];
+}
+
+export function describeOutages(plan: RunPlan, outcome: Outcome): string[] {
+  const { drawn, faults, coverage } = outcome;
   const notes = (drawn ? faults : []).flatMap(({ when, fault }) => {
-    if (isEnsembleOutage(fault)) return `An outage of ZooKeeper was generated. ${leaveOut}`;
-    if (!("passes" in when) || !isTimerPoint(when)) return [];
-    // No process is restarted after a failed assertion.
-    const isRestartUseless = coverage.supervised.has(when.process) || isBug(violation?.error);
-    const restart = isRestartUseless ? "" : "A process that may give up then needs restartAfter. ";
-    return `An outage was generated to outlast a ${when.passes} in ${when.process}. ${restart}${limit}`;
+    if (isEnsembleOutage(fault))
+      return `An outage of ZooKeeper was generated. ${howToLimit(plan, outcome, coverage.timing.longOutage?.periodWithout)}`;
+    return "passes" in when && isTimerPoint(when) ? describeTimerOutage(plan, outcome, when, fault) : [];
   });
   return [...new Set(notes)];
+}
+
+function describeTimerOutage(plan: RunPlan, outcome: Outcome, { passes, process }: CallPoint, fault: Fault): string {
+  const { coverage, violation } = outcome;
+  const lasts = "lasts" in fault ? fault.lasts : 0;
+  // No process is restarted after a failed assertion.
+  const isRestartUseless = coverage.supervised.has(process) || isBug(violation?.error);
+  const restart = isRestartUseless ? "" : "A process that may give up then needs restartAfter. ";
+  const period = periodWithoutOutage(coverage.timing.period.ordinary);
+  const limit = howToLimit(plan, outcome, lasts > period ? period : undefined);
+  return `An outage of ${lasts} ms was generated to outlast a ${passes} in ${process}, and any retries in that time. ${restart}${limit}`;
+}
+
+/** `period` would leave the outage out. It is advised only if sessions can still expire in it. */
+function howToLimit(plan: RunPlan, { coverage }: Outcome, period: Millis | undefined): string {
+  if (period === undefined)
+    return `${coverage.timing.period.isExplicit ? "A shorter" : "The option"} faultPeriod limits the length of outages.`;
+  const leavesOut = `faultPeriod: ${period}, the test leaves this outage out.`;
+  return allowsExpiry(period, plan.sessionTimeout ?? DEFAULT_SESSION, tickTimeOf(plan))
+    ? `With ${leavesOut}`
+    : `With a shorter session and ${leavesOut} In that period, the present session could not expire.`;
 }

@@ -29,7 +29,9 @@ export function judge(coverage: Coverage, circumstances: Circumstances, seed: nu
   if (failure === undefined) return;
   const { id, text: what } = failure;
   const property = goal === undefined ? "no warnings" : id === "never-struck" ? "every armed fault strikes" : goal.name;
-  const text = `${property}: ${what.replace(/$/m, ` (${plural(coverage.summary.runs, "run")})`)}`;
+  const option = circumstances.failOnWarning ? "failOnWarning" : "strict";
+  const title = goal === undefined ? `A warning fails this test, because of ${option}` : property;
+  const text = `${title}: ${what.replace(/$/m, ` (${plural(coverage.summary.runs, "run")})`)}`;
   const others = shortList(warnings).filter((other) => !what.endsWith(other.text));
   // `intended` does not excuse such a goal, so its id is of no use.
   const message = [goal === undefined ? withId({ id, text }) : text, ...others.map(withId)].join("\n\n");

@@ -9,6 +9,16 @@ import type { Strike } from "../../sim/faults/fault-log.ts";
 /** A `faultPeriod` up to this is too short for the long outage. */
 const PERIOD_WITHOUT_MAX: Millis = 60_000;
 
+/** Whether a fault that lasts for the whole period can expire the session. Servers do that at their next tick. */
+export function allowsExpiry(period: Millis, session: Millis, tickTime: Millis): boolean {
+  return period > session + tickTime;
+}
+
+/** The `faultPeriod` that leaves out the long outage, for a test whose default period is `ordinary`. */
+export function periodWithoutOutage(ordinary: Millis): Millis {
+  return Math.min(ordinary, PERIOD_WITHOUT_MAX);
+}
+
 export interface FaultPeriod {
   readonly length: Millis;
   /** The default for the test's session timeout. A period that the search has chosen has later faults, not longer ones. */
@@ -47,7 +57,7 @@ export class LongOutage {
 
   /** The `faultPeriod` that leaves it out, if it has lasted beyond that. */
   get periodWithout(): Millis | undefined {
-    const period = Math.min(this.#period.ordinary, PERIOD_WITHOUT_MAX);
+    const period = periodWithoutOutage(this.#period.ordinary);
     return this.end > this.#from + period ? period : undefined;
   }
 }

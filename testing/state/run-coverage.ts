@@ -3,11 +3,13 @@ import { DefaultMap } from "../../sim/base/default-map.ts";
 import { formatFault } from "../../sim/faults/table.ts";
 import { Contacts } from "./unconnected.ts";
 import type { RunPlan } from "./plan.ts";
+import { allowsExpiry, periodWithoutOutage } from "./long-outage.ts";
+import { tickTimeOf } from "../backend/server-settings.ts";
 import { Timing } from "./timing.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
 import { RunWarnings } from "../warnings/collect.ts";
 import type { Millis } from "../../core/actor.ts";
-import { DEFAULT_SESSION } from "../faults/faults.ts";
+import { CLIENT_FAULTS, DEFAULT_SESSION, FAULT_PERIOD, scaled } from "../faults/faults.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { warning } from "../warnings/warning.ts";
 import type { Facts, Warning } from "../warnings/warning.ts";
@@ -123,5 +125,18 @@ export class RunCoverage {
       this.warnings.raise("session-shortened", { requested, granted });
     else if (isGenerated && granted >= 2 * (sessionTimeout ?? DEFAULT_SESSION))
       this.warnings.raise("session-outlasts-faults", { granted });
+  }
+
+  /** For a session of a process, which generated faults are meant to expire. */
+  checkPeriodFor(granted: Millis, plan: RunPlan): void {
+    const period = plan.faultPeriod ?? plan.troubleFor;
+    const kinds: readonly unknown[] = plan.faults ?? CLIENT_FAULTS;
+    const mayExpire = kinds.includes("partition") || kinds.includes("pause");
+    if (!mayExpire || period === undefined || allowsExpiry(period, granted, tickTimeOf(plan))) return;
+    const needed = periodWithoutOutage(scaled(FAULT_PERIOD, { sessionTimeout: granted }));
+    const id = allowsExpiry(needed, granted, tickTimeOf(plan))
+      ? "session-outlasts-period"
+      : "session-outlasts-any-period";
+    this.warnings.raise(id, { period, granted, needed }, "session outlasts period");
   }
 }

@@ -16,7 +16,7 @@ test.each([
 ])('the warning "%s" fails a test with failOnWarning, unless it is intended', async (text, slip) => {
   const body = withVisit(slip);
   expect(await messageOf(simulate({ ...ONCE, failOnWarning: true }, body))).toMatch(
-    new RegExp(`^no warnings: .*${text}`),
+    new RegExp(`^A warning fails this test, because of failOnWarning: .*${text}`),
   );
   vi.stubEnv("VIVARIUM_FAIL_ON_WARNING", "1");
   expect(await messageOf(simulate(ONCE, body))).toContain(text);

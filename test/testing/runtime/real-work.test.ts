@@ -9,7 +9,9 @@ test("a test that starts a real, unsimulated timer gets a warning even if it pas
   const run = simulate({ ...ONCE, strict: true }, (world) => {
     world.process("ann", () => void early.setTimeout(() => {}, 60_000).unref());
   });
-  expect((await failureOf(run)).message).toMatch(/^no warnings: ann uses a real timer at .*real-work\.test\.ts:\d+/);
+  expect((await failureOf(run)).message).toMatch(
+    /^A warning fails this test, because of strict: ann uses a real timer at .*real-work\.test\.ts:\d+/,
+  );
 });
 
 test("a hang on a real, unsimulated timer reports the line that started the timer", async () => {

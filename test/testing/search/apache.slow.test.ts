@@ -5,7 +5,8 @@ import { expect, test } from "vitest";
 import { forAll } from "../../../testing/fast-check.ts";
 import { simulate } from "../../../testing/index.ts";
 import { sample, sized } from "../../support/size.ts";
-import { stopsOnDisconnect, syncsAndChecks } from "./apache-programs.ts";
+import { failAndReplay, failureOf, messageOf, muteConsole } from "../failure.ts";
+import { checksWithNodeClient, stopsOnDisconnect, syncsAndChecks } from "./apache-programs.ts";
 
 const PROGRAMS = [
   ["one at a time: the lock", stopsOnDisconnect],
@@ -19,6 +20,46 @@ test.each(PROGRAMS)("the search violates %s within 100 runs, and only with the o
   await simulate({ runs: sized(20, 100) }, body);
 });
 
+muteConsole("log");
+
+/** A follower that stops serving before the session ends does no harm, as with 30 s and the default of 10 s. */
+const LONG_SYNC_LIMIT = { config: { tickTime: 500 }, ensemble: { syncLimit: 100 } };
+const WITH_SESSIONS = [...PROGRAMS, ["each job is created once", checksWithNodeClient]].flatMap(([property, body]) =>
+  [2000, 10_000, 30_000].map((sessionTimeout) => ({ property, body, sessionTimeout })),
+);
+
+test.each(WITH_SESSIONS)("$body.name fails with a session of $sessionTimeout ms", async (row) => {
+  const { property, body, sessionTimeout } = row;
+  for (const seed of sample([1, 101, 1001, 2001, 3001])) {
+    const run = simulate(
+      { ...APACHE, seed, sessionTimeout, ...(body === stopsOnDisconnect && LONG_SYNC_LIMIT) },
+      (world) => body(world, undefined, { sessionTimeout }),
+    );
+    expect((await failureOf(run)).violation).toMatchObject({ property });
+  }
+});
+
+test("the run of a late write replays exactly, and its report names the target", async () => {
+  const { message } = await failAndReplay(() => simulate(APACHE, syncsAndChecks));
+  expect(message).toContain('The run had target: "apache"');
+  expect(await messageOf(simulate({ runs: 1, faults: [] }, () => false))).not.toContain("The run had");
+});
+
+test("an exhaustive search finds a late write", async () => {
+  const options = { ...APACHE, exhaustive: true, faults: ["late-write"] };
+  const runs = [1, 2, 3].map((seed) => () => simulate({ ...options, seed }, syncsAndChecks));
+  const outcomes = [];
+  for (const run of runs)
+    outcomes.push(
+      await run().then(
+        ({ warnings }) => warnings.join(),
+        ({ violation }) => violation.property,
+      ),
+    );
+  expect(outcomes).toContain("each job is created once");
+  expect(outcomes.join()).not.toContain("missed");
+});
+
 test("a saved run records the target, and replays with it", async () => {
   const { file, violation } = await simulate(APACHE, stopsOnDisconnect).catch((error) => error);
   expect(JSON.parse(fs.readFileSync(file, "utf8"))).toMatchObject({ version: 7, target: "apache" });
@@ -26,8 +67,14 @@ test("a saved run records the target, and replays with it", async () => {
   await expect(again).rejects.toMatchObject({ violation: { at: violation.at } });
 });
 
+test("with a long session, the search finds a late write behind a backoff of 5 s", async () => {
+  const options = { sessionTimeout: 30_000, backoff: 5000 };
+  const run = simulate({ ...APACHE, sessionTimeout: 30_000 }, (world) => syncsAndChecks(world, undefined, options));
+  expect(await messageOf(run)).toContain("each job is created once");
+});
+
 test.each([500, 1500])("the search finds a late write behind a backoff of %i ms", async (backoff) => {
-  await expect(simulate(APACHE, (world) => syncsAndChecks(world, undefined, backoff))).rejects.toThrow(
+  await expect(simulate(APACHE, (world) => syncsAndChecks(world, undefined, { backoff }))).rejects.toThrow(
     "each job is created once",
   );
 });

@@ -260,6 +260,6 @@ test("a report does not advise a restart for a process that has one", async () =
     await zk.close();
   };
   const message = await failureWith((world) => void world.process("app", main, { restartAfter: 100 }));
-  expect(message).toContain("An outage was generated to outlast");
+  expect(message).toMatch(/An outage of \d+ ms was generated to outlast/);
   expect(message).not.toContain("restartAfter");
 });

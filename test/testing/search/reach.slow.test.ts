@@ -145,7 +145,9 @@ test.each<[string, (its: Environment) => unknown, object]>([
     world.process("api", () => net.createServer().listen(80), DAEMON);
     world.process("ann", main, DAEMON);
   });
-  expect(await messageOf(run)).toMatch(/^no warnings: No process got a ZooKeeper session/);
+  expect(await messageOf(run)).toMatch(
+    /^A warning fails this test, because of strict: No process got a ZooKeeper session/,
+  );
 });
 
 test("restartAfter: an error without a fault is named once, and one after a fault is not", async () => {

@@ -55,7 +55,9 @@ describe.each([
   test("fails with the line for a bug, and is silent with the other line", async () => {
     const [warning] = await warningsOf(body);
     const bug = optionsFor("a bug", warning);
-    expect(await failureWith(body, bug)).toMatch(/^no warnings: Undecided.*too late.*\[undecided]/);
+    expect(await failureWith(body, bug)).toMatch(
+      /^A warning fails this test, because of failOnWarning: Undecided.*too late.*\[undecided]/,
+    );
     expect(await warningsOf(body, { ...bug, ...optionsFor("intended", warning) })).toEqual([]);
   });
 
