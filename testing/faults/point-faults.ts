@@ -24,6 +24,8 @@ export interface Site {
   readonly longestSession: Millis;
   /** A follower that lags for longer would stop serving. */
   readonly longestLag: Millis;
+  /** Until the end of the fault period. */
+  readonly timeLeft: Millis;
   readonly handlesSigterm: boolean;
   readonly target?: "apache" | undefined;
 }
@@ -96,7 +98,8 @@ const APACHE_FAULTS: Readonly<Record<string, PointFault>> = {
   "late-write": {
     kinds: ["block", "cut", "refuse"],
     weights: { request: 3 },
-    applies: (site) => site.isWrite && isAtApacheFollower(site),
+    // The healing would not cancel the second cut.
+    applies: (site) => site.isWrite && isAtApacheFollower(site) && handshakeTime(site) < site.timeLeft,
     records(site, backoff = 0) {
       // The client returns to the follower, loses that connection too, and then resumes its session elsewhere.
       const attempt = handshakeTime(site);

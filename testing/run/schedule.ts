@@ -109,7 +109,7 @@ function injectAtPoints(
     // Skip the points after the fault period of a run that had faults: there are many, and a run without faults passes
     // most of them too.
     if ((isAfterFaultPeriod && hasFaults) || (passed.type === "truncated" && !isExhaustive)) return [];
-    const site = siteOf(runner, when, passed);
+    const site = siteOf(runner, when, passed, healAt);
     // The test's body gets no faults, but its calls can race with those of a process.
     const allowed = when.process === TEST ? [] : only;
     if (passed.call?.isEphemeral === true || (passed.type === "written" && passed.call!.isMulti === true))
@@ -141,7 +141,7 @@ function injectAtPoints(
   });
 }
 
-function siteOf(runner: Runner, { process }: CallPoint, { type, peer, call }: Passed): Site {
+function siteOf(runner: Runner, { process }: CallPoint, { type, peer, call }: Passed, healAt: Millis): Site {
   const supervisor = runner.supervisorOf(process);
   const longest = Math.max(...runner.supervisors.map(({ longestSession = 0 }) => longestSession));
   return {
@@ -160,6 +160,7 @@ function siteOf(runner: Runner, { process }: CallPoint, { type, peer, call }: Pa
     session: supervisor.longestSession,
     longestSession: longest,
     longestLag: longestLagOf(runner.plan),
+    timeLeft: healAt - runner.now,
     target: runner.plan.target,
     handlesSigterm: supervisor.process.actor!.events.listenerCount("SIGTERM") > 0,
   };

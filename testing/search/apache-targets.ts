@@ -12,7 +12,7 @@ type Candidate = Target & Pick<ProcessPoint, "at" | "session">;
 /** A late write does harm after the program's backoff, and before its session closes. Other runs try it without any. */
 const BACKOFFS: readonly Millis[] = [700, 1400, 0, 2100];
 /** Code with a longer session may also wait longer. The fault limits the stall to what the follower tolerates. */
-const LONG_BACKOFFS: readonly Millis[] = [700, Infinity, 1400, 0, 2100];
+const LONG_BACKOFFS: readonly Millis[] = [700, Infinity, 1400, 0, 2100, 3000, 3900, 4800];
 
 /** A fault at a kind of point. */
 interface Pair {

@@ -24,40 +24,64 @@ export interface Limits {
 export function planEnsembleOutages(passed: readonly ProcessPoint[], limits: Limits): Schedule[] {
   const { kinds } = limits;
   const points = passed.filter(({ process }) => process !== TEST);
-  const long = kinds.includes("partition") || kinds.includes("crash") ? longOutages(points, limits) : [];
+  const mayBeLong = kinds.includes("partition") || kinds.includes("crash");
+  const atWrites = mayBeLong ? outagesThatLoseWrites(points, limits) : [];
+  const long = mayBeLong ? [...outagesAtCalls(points, limits), ...atWrites.slice(0, 1)] : [];
   const restarts = kinds.includes("crash") && kinds.includes("cut") ? restartsAtWrites(points) : [];
-  return [...long.flatMap((one, i) => [one, ...restarts.slice(i, i + 1)]), ...restarts.slice(long.length)];
+  const alternating = long.flatMap((one, i) => [one, ...restarts.slice(i, i + 1)]);
+  return [...alternating, ...restarts.slice(long.length), ...atWrites.slice(1)];
 }
 
-/** After the last work has begun, before the first connection, in the middle, and in place of the last write. */
-function longOutages(points: readonly ProcessPoint[], { kinds, period, isPeriodSet }: Limits): Schedule[] {
+/** The long outage at a trigger, and the time by which it must begin to fit into the period. */
+function longOutageFor(
+  points: readonly ProcessPoint[],
+  { kinds, period, isPeriodSet }: Limits,
+): { readonly outageAt: (when: ScheduledFault["when"]) => ScheduledFault; readonly latest: Millis } {
   const session = points.reduce((longest, point) => Math.max(longest, point.session), 0);
   const processes = [...new Set(points.map(({ process }) => process))];
   // A client gives up its session only after more than the timeout, and then has a minute to use up its retries.
   const lasts = 62_000 + 2 * session;
-  const latest = isPeriodSet ? period - lasts : Infinity;
+  return {
+    outageAt: (when) =>
+      kinds.includes("partition")
+        ? partitionAt(when, processes, ["servers"], { lasts })
+        : crashAt(when, "servers", { down: lasts }),
+    latest: isPeriodSet ? period - lasts : Infinity,
+  };
+}
+
+/** After the last work has begun, before the first connection, and in the middle. */
+function outagesAtCalls(points: readonly ProcessPoint[], limits: Limits): Schedule[] {
+  const { outageAt, latest } = longOutageFor(points, limits);
   const calls = points.filter(({ type, at }) => (type === "request" || type === "idle") && at < latest);
   const requests = calls.filter(({ type }) => type === "request");
   const start = points.some(({ type }) => type === "connected") ? { at: 0 } : undefined;
-  const outageAt = (when: ScheduledFault["when"]): ScheduledFault =>
-    kinds.includes("partition")
-      ? partitionAt(when, processes, ["servers"], { lasts })
-      : crashAt(when, "servers", { down: lasts });
-  const outages = [...new Set([calls.at(-1)?.when, start, requests[requests.length >> 1]?.when])]
+  return [...new Set([calls.at(-1)?.when, start, requests[requests.length >> 1]?.when])]
     .filter((when) => when !== undefined)
     .map((when) => [outageAt(when)]);
-  // A request that has been sent still arrives, so only a cut keeps a write from the servers.
-  const writes = requests.filter(({ call, faults }) => call?.isWrite === true && faults.includes("lost-request"));
-  const write = writes.findLast(({ call }) => call?.isLasting) ?? writes.at(-1);
-  return write === undefined ? outages : [...outages, [...write.scheduleOf("lost-request"), outageAt(write.when)]];
+}
+
+/**
+ * At the last write of each kind that stores something, the latest first, or else at the last write. A request that has
+ * been sent still arrives, so only a cut keeps it from the servers.
+ */
+function outagesThatLoseWrites(points: readonly ProcessPoint[], limits: Limits): Schedule[] {
+  const { outageAt, latest } = longOutageFor(points, limits);
+  const writes = points.filter(
+    ({ call, faults, at }) => call?.isWrite && faults.includes("lost-request") && at < latest,
+  );
+  const lasting = lastOfKinds(writes.filter(({ call }) => call?.isLasting)).sort((a, b) => b.at - a.at);
+  const chosen = lasting.length > 0 ? lasting : writes.slice(-1);
+  return chosen.map((write) => [...write.scheduleOf("lost-request"), outageAt(write.when)]);
+}
+
+function lastOfKinds(points: readonly ProcessPoint[]): ProcessPoint[] {
+  return [...new Map(points.map((one) => [one.kind, one])).values()];
 }
 
 /** At the first and then the last write of each kind. Ephemeral nodes come first, because they end with the old session. */
 function restartsAtWrites(points: readonly ProcessPoint[]): Schedule[] {
   const writes = points.filter(({ type }) => type === "written");
-  const lastOfKinds = (list: ProcessPoint[]): ProcessPoint[] => [
-    ...new Map(list.map((one) => [one.kind, one])).values(),
-  ];
   const rankOf = ({ call }: ProcessPoint): number => (call!.isEphemeral ? 0 : call!.isMulti ? 1 : 2);
   const rounds = [lastOfKinds(writes.toReversed()), lastOfKinds(writes)];
   return [...new Set(rounds.flatMap((round) => round.sort((a, b) => rankOf(a) - rankOf(b))))].map((point) => [
