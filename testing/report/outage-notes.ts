@@ -4,9 +4,9 @@ import type { Fault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import { tickTimeOf } from "../backend/server-settings.ts";
 import { isBug } from "../base/errors.ts";
-import { DEFAULT_SESSION, isEnsembleOutage } from "../faults/faults.ts";
+import { FAULT_PERIOD, isEnsembleOutage } from "../faults/faults.ts";
 import type { Outcome } from "../run/run.ts";
-import { allowsExpiry, periodWithoutOutage } from "../state/long-outage.ts";
+import { allowsExpiry, periodWithExpiry, periodWithoutOutage } from "../state/long-outage.ts";
 import type { RunPlan } from "../state/plan.ts";
 import { isTimerPoint } from "../triggers/timeouts.ts";
 
@@ -40,8 +40,11 @@ function describeTimerOutage(plan: RunPlan, outcome: Outcome, { passes, process 
 function howToLimit(plan: RunPlan, { coverage }: Outcome, period: Millis | undefined): string {
   if (period === undefined)
     return `${coverage.timing.period.isExplicit ? "A shorter" : "The option"} faultPeriod limits the length of outages.`;
-  const leavesOut = `faultPeriod: ${period}, the test leaves this outage out.`;
-  return allowsExpiry(period, plan.sessionTimeout ?? DEFAULT_SESSION, tickTimeOf(plan))
-    ? `With ${leavesOut}`
-    : `With a shorter session and ${leavesOut} In that period, the present session could not expire.`;
+  const [session, tickTime] = [coverage.longestSession, tickTimeOf(plan)];
+  const advised = allowsExpiry(period, session, tickTime) ? period : periodWithExpiry(session, tickTime);
+  if (advised === undefined)
+    return `With a shorter session and faultPeriod: ${period}, the test leaves this outage out. In that period, the present session could not expire.`;
+  const remaining =
+    " Outages of up to that length remain. If your code gives up sooner, shorten both the session and the period.";
+  return `With faultPeriod: ${advised}, the test leaves this outage out.${advised > FAULT_PERIOD ? remaining : ""}`;
 }

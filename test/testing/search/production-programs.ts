@@ -39,6 +39,12 @@ export async function underLock(zk, work) {
   await lock.release();
 }
 
+/** A later write stores something too. */
+export async function withStatus(zk, work) {
+  await work();
+  await zk.create("/status").catch(() => {});
+}
+
 /** A reader polls every second for the writer's message, which does not pass through ZooKeeper. */
 export const readsAfterPoll = (sessionTimeout, syncs) => (world) => {
   let isPosted = false;

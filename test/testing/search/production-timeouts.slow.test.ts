@@ -3,13 +3,21 @@ import { expect, test } from "vitest";
 import { simulate } from "../../../testing/index.ts";
 import { fullOnly, fullTest, sized } from "../../support/size.ts";
 import { failAndReplay, failureOf, messageOf, muteConsole } from "../failure.ts";
-import { advancesOffset, ignoresExpiry, readsAfterPoll, storesResult, underLock } from "./production-programs.ts";
+import {
+  advancesOffset,
+  ignoresExpiry,
+  readsAfterPoll,
+  storesResult,
+  underLock,
+  withStatus,
+} from "./production-programs.ts";
 
 muteConsole("warn", "log");
 
 test.each([
   ["as its only write", undefined],
   ["under a lock", underLock],
+  ...fullOnly(["before it reports its end", withStatus]),
 ])(
   "a job that drops its result %s after 30 s of retries fails, and one that keeps trying passes",
   async (_, around) => {
@@ -69,6 +77,28 @@ test("that notice fails no test", async () => {
   };
   const options = { sessionTimeout: 30_000, faultPeriod: 3000, failOnWarning: true, runs: 12 };
   expect(await noticesOf(options, body)).toHaveLength(1);
+});
+
+test("with a long tick, the notice names a period that has room for it", async () => {
+  const options = { sessionTimeout: 4000, config: { tickTime: 2000 }, faultPeriod: 3000 };
+  expect(await noticesOf(options)).toEqual([expect.stringContaining("Set faultPeriod: 8000")]);
+});
+
+test("no part of a late write strikes after the fault period", async () => {
+  const options = { target: "apache", faultPeriod: 3000, faults: ["late-write"], runs: 30, servers: 3 };
+  await simulate(options, (world) => {
+    const main = async ({ connect, sleep }) => {
+      const zk = await connect();
+      await sleep(2900);
+      await zk.create("/late").catch(() => {});
+      await sleep(400);
+      await zk.exists("/", { retry: true });
+      zk.onState((state) => state === "connecting" && world.reportViolation("stays connected", "it was cut"));
+      await sleep(1000);
+      await zk.close();
+    };
+    world.process("ann", main, { restartAfter: 1000 });
+  });
 });
 
 test("a session that outlasts every period without the long outage is to be shortened", async () => {
