@@ -152,8 +152,9 @@ export class TxnLog {
   /** Adds an entry: `payload[start..end)` is a serialised txn header, txn and digest. Not durable until a sync. */
   append(cx: Context, zxid: Zxid, payload: Uint8Array, start = 0, end: number = payload.length): void {
     invariant(this.#failed === undefined, "nothing is appended to a log that failed");
-    // This planted bug is left to the simulator's checkers, which explain it.
-    invariant(zxid > this.#appendedZxid || this.#bugs.logOutlivesRole, "txns are logged in zxid order");
+    // These planted bugs log a txn twice. They are left to the simulator's checkers, which explain them.
+    const mayRepeat = this.#bugs.logOutlivesRole || this.#bugs.skipFastForward;
+    invariant(zxid > this.#appendedZxid || mayRepeat, "txns are logged in zxid order");
     invariant(
       this.#activity !== "cutting" && this.#activity !== "settling-cut",
       "nothing is appended while the tail is removed",
