@@ -4,10 +4,16 @@ import type { WriteOperation } from "./transactions.ts";
 
 /** A parent's count of creates stops here. */
 export const SEQUENCE_MAX: number = 2 ** 31 - 1;
+/** With fewer numbers left, other clients could use them up between a read of the counter and a create. */
+export const NUMBERS_LEFT_MIN: number = 2 ** 20;
 
 /** The number of the next sequential child. A stat's cversion counts creates and deletes. */
 export function counterOf({ cversion, numChildren }: Stat): number {
   return ((cversion + numChildren) >>> 0) / 2;
+}
+
+export function numbersLeft(stat: Stat): number {
+  return SEQUENCE_MAX - counterOf(stat);
 }
 
 /**

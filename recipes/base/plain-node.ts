@@ -29,12 +29,6 @@ export async function readCurrent<Bytes extends Uint8Array>(
   return node;
 }
 
-/** As {@link readCurrent}. */
-export async function childrenCurrent(zk: ZooKeeper, path: string): Promise<string[]> {
-  const [, names] = await retry(() => Promise.all([zk.sync(path), zk.getChildren(path)]));
-  return names;
-}
-
 /** As {@link readCurrent}. null when there is no such node. */
 export async function existsCurrent(zk: ZooKeeper, path: string, watch?: () => void): Promise<Stat | null> {
   const [, stat] = await retry(() => Promise.all([zk.sync(path), zk.exists(path, { watch })]));

@@ -4,17 +4,18 @@
  *
  * After a lost reply, the node is looked up by its UUID before the create is repeated. Each create has its own UUID, so
  * a match is never left over from an earlier session. If there is no match, the node may still appear: see twins.ts.
- * The repeated create then has `retry<n>-` before the prefix, because a full parent would give both the same name.
+ * A full parent would give both the same name, so near that end the repeated create has `retry<n>-` before the prefix.
+ * Elsewhere it keeps its name, by which the triggers of saved runs know it.
  */
+import { numbersLeft, NUMBERS_LEFT_MIN } from "../../core/client/counters.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
-import type { Acl, CreateMode, Data, WriteOperation, ZooKeeper } from "../../core/client/index.ts";
+import type { Acl, CreateMode, Data, NodeChildren, WriteOperation, ZooKeeper } from "../../core/client/index.ts";
 import { retry, isSessionOver, isRetryable, isUnanswered, ONCE } from "../base/retry.ts";
 import { now } from "../base/instants.ts";
 import type { Instant } from "../base/instants.ts";
 import { withParents } from "../base/parents.ts";
 import { childPath } from "../base/paths.ts";
 import { shared } from "../base/per-client.ts";
-import { childrenCurrent } from "../base/plain-node.ts";
 import { Twins } from "../late-writes/twins.ts";
 
 /** Options for the nodes that a lock or semaphore creates. */
@@ -55,21 +56,24 @@ export async function createOwnNode(
   };
   let own: OwnNode | undefined;
   let unseen = 0;
+  let infix = "";
   try {
     while (own === undefined) {
       signal?.throwIfAborted();
-      const path = childPath(parent, protection + (unseen > 0 ? `retry${unseen}-` : "") + prefix);
+      const path = childPath(parent, protection + infix + prefix);
       try {
         own = await withParents(zk, path, acl, (parents) => attempt(path, parents), parentMode);
       } catch (error) {
         if (!(await isRetryable(error))) throw error;
         // It was refused, or never sent.
         if (!isUnanswered(error)) continue;
-        own = await findOwnNode(zk, parent, protection, sentAt);
+        const found = await findOwnNode(zk, parent, protection, sentAt);
+        own = found.own;
         if (own === undefined) unseen++;
+        if (found.isNearlyFull) infix = `retry${unseen}-`;
         continue;
       }
-      own ??= await findOwnNode(zk, parent, protection, sentAt);
+      own ??= (await findOwnNode(zk, parent, protection, sentAt)).own;
     }
     return own;
   } finally {
@@ -101,15 +105,27 @@ async function findOwnNode(
   parent: string,
   protection: string,
   sentAt: Instant,
-): Promise<OwnNode | undefined> {
-  // Sync first, or a lagging server could miss the node and cause a twin.
-  const names = await shared(zk, `protected ${parent}`, async () => {
-    const all = await orNone(childrenCurrent(zk, parent));
-    return new Map(all.map((each) => [each.slice(0, protection.length), each]));
+): Promise<{ readonly own: OwnNode | undefined; readonly isNearlyFull: boolean }> {
+  const { names, isNearlyFull } = await shared(zk, `protected ${parent}`, async () => {
+    const listed = await listCurrent(zk, parent);
+    return {
+      names: new Map(listed?.children.map((each) => [each.slice(0, protection.length), each])),
+      isNearlyFull: listed !== undefined && numbersLeft(listed.stat) < NUMBERS_LEFT_MIN,
+    };
   });
   const name = names.get(protection);
-  if (name === undefined) return undefined;
+  if (name === undefined) return { own: undefined, isNearlyFull };
   const path = childPath(parent, name);
   const stat = await retry(() => zk.exists(path));
-  return stat === null ? undefined : { path, czxid: stat.czxid, sentAt };
+  return { own: stat === null ? undefined : { path, czxid: stat.czxid, sentAt }, isNearlyFull };
+}
+
+/** After a `sync`, or a lagging server could miss a node and cause a twin. Undefined if the parent is missing. */
+async function listCurrent(zk: ZooKeeper, parent: string): Promise<NodeChildren | undefined> {
+  try {
+    return (await retry(() => Promise.all([zk.sync(parent), zk.getChildren2(parent)])))[1];
+  } catch (error) {
+    if (isZooKeeperError(error, "NONODE")) return undefined;
+    throw error;
+  }
 }

@@ -4,7 +4,7 @@
  * No transaction can depend on a parent's counter. So a producer reads it, unless a number that it got recently shows that
  * the end is still far. An offer that gets a repeated name all the same is still taken once: see repeated-names.ts.
  */
-import { counterOf, mayRepeat, SEQUENCE_MAX } from "../../core/client/counters.ts";
+import { mayRepeat, NUMBERS_LEFT_MIN, numbersLeft, SEQUENCE_MAX } from "../../core/client/counters.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { now, since } from "../base/instants.ts";
@@ -16,8 +16,6 @@ import { remember } from "../late-writes/late-nodes.ts";
 
 /** Far more than an ensemble does. A new queue's counter is then known to last for 35 minutes. */
 const CREATES_PER_MILLISECOND = 1000;
-/** For the creates of other clients while an offer is under way. Below this, each offer reads the counter. */
-const NUMBERS_LEFT_MIN = 2 ** 20;
 
 /** By path: how many numbers were left, at some time after `at`. */
 const sightingsOf = perClient<{ readonly left: number; readonly at: Instant }>();
@@ -60,7 +58,7 @@ export class SequenceNumbers {
     const at = now();
     try {
       const stat = await existsCurrent(this.#zk, this.#path);
-      this.#note(SEQUENCE_MAX - (stat === null ? 0 : counterOf(stat)), at);
+      this.#note(stat === null ? SEQUENCE_MAX : numbersLeft(stat), at);
     } catch (error) {
       if (!isZooKeeperError(error, "NOAUTH")) throw withKnownOutcome(error);
     }

@@ -189,6 +189,14 @@ export function testOldNodes(start): void {
     await until("the twin is removed", async () => (await zk.getChildren("/late")).length === 0, 20_000);
   });
 
+  test("Mutex: under a young parent, a repeated create keeps the name that saved runs of 0.9.0 know", async () => {
+    const { zk, link } = await distantClient();
+    await zk.create("/new");
+    link.loseRequest("/new/");
+    expect((await new Mutex(zk, "/new").acquire()).path).toMatch(/^\/new\/_c_.{36}-lock-\d{10}$/);
+    expect(link.cuts).toBe(1);
+  });
+
   test("GroupMember lists each member of a full parent, also one that joins during a reconnect", async () => {
     const { zk, whileAway } = await distantClient();
     await using own = new Sessions(() => zk);
