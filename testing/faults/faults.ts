@@ -39,7 +39,7 @@ export const GENERATED: WeakSet<object> = new WeakSet();
 
 /** The session timeout that default durations are chosen for. */
 export const DEFAULT_SESSION: Millis = 2000;
-/** The default, for that session. */
+/** The default fault period for that session. `scaled` stretches it for a longer one. */
 export const FAULT_PERIOD: Millis = 3000;
 
 /** Stretches a default duration for sessions longer than the default. */

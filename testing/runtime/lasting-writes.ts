@@ -6,20 +6,32 @@ import { OpCode, requestType } from "../../core/protocol/op-codes.ts";
 import { readCreateRequest, readDeleteRequest } from "../../core/protocol/requests.ts";
 
 /** Of `ephemeral` and `ephemeral_sequential`. */
-export const EPHEMERAL_FLAGS: readonly number[] = [1, 3];
+const EPHEMERAL_FLAGS: readonly number[] = [1, 3];
 const CONTAINER_FLAGS = 4;
+
+interface WriteEffect {
+  /** It would outlast the session. */
+  readonly isLasting: boolean;
+  /** Not set for a multi. */
+  readonly createsEphemeral?: boolean;
+}
 
 export class LastingWrites {
   /** The paths with which the process has asked for an ephemeral node. */
   readonly #ephemerals: Set<string> = new Set();
 
-  /** Whether the effect of a write would outlast its session. Call it for each write. It leaves `body` as it is. */
-  note(type: number, { bytes, offset, end }: Reader): boolean {
+  /** Call it for each write. It leaves `body` as it is. */
+  note(type: number, { bytes, offset, end }: Reader): WriteEffect {
     const reader = new Reader(bytes, offset, end);
-    if (type === OpCode.delete) return this.#isLasting({ type, request: readDeleteRequest(reader) });
     const body = requestType(type)?.body;
-    if (body === "create") return this.#isLasting({ type: OpCode.create, request: readCreateRequest(reader) });
-    return body !== "multi" || (readMultiRequest(reader) ?? []).map((op) => this.#isLasting(op)).includes(true);
+    if (body === "create") {
+      const request = readCreateRequest(reader);
+      const isLasting = this.#isLasting({ type: OpCode.create, request });
+      return { isLasting, createsEphemeral: EPHEMERAL_FLAGS.includes(request.flags) };
+    }
+    if (type === OpCode.delete) return { isLasting: this.#isLasting({ type, request: readDeleteRequest(reader) }) };
+    if (body !== "multi") return { isLasting: true };
+    return { isLasting: (readMultiRequest(reader) ?? []).map((op) => this.#isLasting(op)).includes(true) };
   }
 
   #isLasting(op: MultiOp): boolean {

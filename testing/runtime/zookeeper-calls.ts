@@ -7,7 +7,7 @@ import type { Reader } from "../../core/jute/reader.ts";
 import { OpCode, opName, requestType } from "../../core/protocol/op-codes.ts";
 import { eventName } from "../../sim/workload/watches.ts";
 import type { Deliveries } from "./deliveries.ts";
-import { EPHEMERAL_FLAGS, LastingWrites } from "./lasting-writes.ts";
+import { LastingWrites } from "./lasting-writes.ts";
 import type { Passed, PointListener } from "./points.ts";
 import { ClientDecoder } from "../../sim/wire/client-decoder.ts";
 import { serverAt } from "../../sim/wire/tap.ts";
@@ -120,9 +120,10 @@ export class ZooKeeperCalls {
         }
         const row = requestType(type);
         if (!row?.faults) return;
-        const isLasting = row.kind === "write" && this.#lastingWrites.note(type, body);
+        const effect = row.kind === "write" ? this.#lastingWrites.note(type, body) : undefined;
+        const isLasting = effect?.isLasting === true;
         const { text, path } = describeCall(type, body);
-        if (row.body === "create" && isEphemeralCreate(body)) ephemerals.add(xid);
+        if (effect?.createsEphemeral === true) ephemerals.add(xid);
         if (
           type === OpCode.delete &&
           (this.#ephemerals.has(path) || this.#ephemerals.has(path.slice(0, -SEQUENCE_DIGITS)))
@@ -158,17 +159,6 @@ export class ZooKeeperCalls {
     this.#connections.set(conn, connection);
     return connection;
   }
-}
-
-/** `reader` is past the path of a create request. */
-function isEphemeralCreate(reader: Reader): boolean {
-  reader.buffer();
-  for (let entries = reader.int(); entries > 0 && !reader.failed; entries--) {
-    reader.int();
-    reader.string();
-    reader.string();
-  }
-  return EPHEMERAL_FLAGS.includes(reader.int());
 }
 
 /** A multi is named after its first operation. */
