@@ -1,9 +1,18 @@
 /** Text helpers for timelines and reports. */
+import type { Millis } from "../../core/actor.ts";
 import type { Micros } from "./time.ts";
 
 export function seconds(at: Micros): string {
   const millis = Math.floor(at / 1000);
   return `${Math.floor(millis / 1000)}.${String(millis % 1000).padStart(3, "0")}`;
+}
+
+/** "477 ms", "12.5 s", "2 min 1 s". */
+export function formatLength(length: Millis): string {
+  if (length < 1000) return `${Math.max(1, Math.round(length))} ms`;
+  if (length < 60_000) return `${Number((length / 1000).toFixed(1))} s`;
+  const seconds = Math.round(length / 1000);
+  return `${Math.floor(seconds / 60)} min${seconds % 60 === 0 ? "" : ` ${seconds % 60} s`}`;
 }
 
 /** "server1", "server1 and server2", "server1, server2 and server3". */

@@ -11,21 +11,23 @@ import { EXPECTED_RESULT } from "../workload/expect.ts";
 import type { Impact, Records } from "../timeline/impact/impact.ts";
 import { impactOf } from "../timeline/impact/impact.ts";
 import { formatImpact } from "../timeline/impact/format.ts";
-
-const NO_IMPACT = "There was no outage, further election, expired session or failed request.";
+import type { Outcome } from "../timeline/impact/outcomes.ts";
+import { RequestLog } from "../workload/request-log.ts";
 
 /** api/functions.ts describes it. */
 export function timelineOf(
   scenario: Scenario,
   options: TimelineOptions = {},
-): Timeline & Required<Pick<Ending, "missed">> & { readonly measured: Impact | undefined } {
+): Timeline &
+  Required<Pick<Ending, "missed">> & { readonly measured: Impact | undefined; readonly outcomes: readonly Outcome[] } {
   const log = new EventLog();
   let records: Records | undefined;
   const report = runScenario(scenario, {
     ...options,
     attach(world, history, disks) {
       log.attach(world, history, disks);
-      records = { log, history, strikes: world.faultLog.strikes };
+      history.requests = new RequestLog(() => world.now);
+      records = { log, history, requests: history.requests, strikes: world.faultLog.strikes };
       options.attach?.(world, history, disks);
     },
     listeners: [...(options.listeners ?? []), log],
@@ -40,9 +42,12 @@ export function timelineOf(
   const notes = hasNotes ? [...formatDepartures(scenario, noted), ...formatLateSteps(scenario, report.account)] : [];
   const stalled = report.marks.has("too many damaged to repair");
   // A procedure may run several ensembles, and has none of the scenario's clients.
-  const { impact, unanswered = [] } = scenario.procedure === undefined ? impactOf(scenario, records!, report) : {};
-  const sentences = impact && formatImpact(impact);
-  if (sentences?.length === 0 && violation === undefined) sentences.push(NO_IMPACT);
+  const {
+    impact,
+    outcomes = [],
+    unanswered = [],
+  } = scenario.procedure === undefined ? impactOf(scenario, records!, report) : {};
+  const sentences = impact && formatImpact(impact, outcomes, violation === undefined ? "passed" : "failed");
   const timeline = buildTimeline(
     scenario,
     log,
@@ -53,6 +58,7 @@ export function timelineOf(
     report,
     missed,
     measured: impact,
+    outcomes,
     ...timeline,
     ...(sentences && { impact: sentences }),
     verdict: [...timeline.verdict, ...notes],

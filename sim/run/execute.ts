@@ -11,7 +11,7 @@ import { failLeader } from "./phases/faulty-leader.ts";
 import { isWaived } from "../faults/waivers.ts";
 import { checkFinalHistory } from "./phases/final-history.ts";
 import { mustHold } from "../checkers/waivers/exceptions.ts";
-import { notifyWatchers, pauseLearner, serveClients } from "./phases/service.ts";
+import { awaitAftereffects, notifyWatchers, pauseLearner, serveClients } from "./phases/service.ts";
 import { runProcedure } from "./procedures/run-procedure.ts";
 import { runStandalone } from "./standalone.ts";
 import { stayHealthy } from "./phases/healthy.ts";
@@ -55,6 +55,8 @@ function runPhases(run: EnsembleRun): void {
   checkAgreementAfterLoss(run);
   // Clients that have seen lost writes are never served again, and histories need not converge.
   if (!mustHold(run.waivers, "L1")) return void run.unchecked.push(AFTER_LOSS);
+  if (run.has("service")) awaitAftereffects(run);
+  if (!run.isOver) run.history.beginClosingChecks();
   if (run.has("service")) serveClients(run);
   if (run.has("watches")) notifyWatchers(run);
   if (run.has("pausedLearner")) pauseLearner(run);

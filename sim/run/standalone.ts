@@ -212,6 +212,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     awaitExpectations();
     if (hasLostData() && !settled()) return report("L1", finding`clients do not finish`);
     if (verdict.isOver) return;
+    history.beginClosingChecks();
     // The first attempt may only discover a half-open connection.
     const [isDelayed, serve] = [world.delayLeft > 0, (): boolean => serveAll() || serveAll()];
     const serveAfterDelays = (): boolean => isDelayed && (run(world.delayLeft, () => false), serve());

@@ -221,7 +221,7 @@ export class SimClient implements ScenarioClient {
 
   /** Runs the steps that are due, and sets the next deadline. */
   #runDueSteps(cx: Context): void {
-    const { pipeline } = this.#options;
+    const { pipeline, history, name } = this.#options;
     const now = cx.now - this.#origin;
     this.#expiredSession.rejectDueSteps(this.#program, now);
     let step = this.#program.next();
@@ -230,6 +230,7 @@ export class SimClient implements ScenarioClient {
       if (expectsExpiry(step) && cx.now - this.#sentAt > this.#timeout) return this.#disconnect(cx);
       this.#expiredSession.isInUse = false;
       this.#program.taken(now);
+      history.requests?.onTaken(name, step, now);
       this.#runStep(cx, step);
       step = this.#program.next();
     }
@@ -281,6 +282,7 @@ export class SimClient implements ScenarioClient {
     const xid = request.op === "addAuth" ? Xids.auth : (this.#options.dialect?.firstXid ?? 1) + this.#xid++;
     if (request.op === "addAuth" && !this.#users.includes(request.user)) this.#users = [...this.#users, request.user];
     this.#sent.push(this.#options.history.ask(this.#connection!, xid, type, request, this.#users));
+    this.#options.history.requests?.onSent(this.#options.name, request);
     this.#send(cx, xid, request);
     // No request may follow a closeSession.
     if (request.op === "closeSession") this.#ready = false;
@@ -337,7 +339,7 @@ export class SimClient implements ScenarioClient {
     this.answered++;
     history.answer(call, zxid, err, r.bytes.slice(r.offset, r.end));
     heard.push({ kind: "reply", at, zxid, call });
-    this.#checkExpected(call);
+    this.#endStep(call);
     this.#watches.onReply(call);
     this.#program.onReply?.(call, cx.now - this.#origin);
     if (call.request.op !== "closeSession" || err !== 0) return;
@@ -444,7 +446,7 @@ export class SimClient implements ScenarioClient {
     this.#connection = undefined;
     this.#ready = false;
     this.#timeout = 0;
-    for (const call of this.#sent) this.#checkExpected(call);
+    for (const call of this.#sent) this.#endStep(call);
     this.#sent = [];
     this.#keepAlives = [];
     this.#restoringWatches = [];
@@ -473,9 +475,10 @@ export class SimClient implements ScenarioClient {
     this.#options.history.modes.add("new session from zxid 0");
   }
 
-  #checkExpected(call: Call): void {
-    if (!hasExpectation(call.request)) return;
+  #endStep(call: Call): void {
     const { name, history } = this.#options;
+    history.requests?.onEnded(name, call.request, call);
+    if (!hasExpectation(call.request)) return;
     history.checkedSteps.of(name).add(call.request);
     const unmet = unmetExpectation(call, this.#options.program);
     if (unmet !== undefined)

@@ -7,7 +7,7 @@ import { finding } from "../base/finding.ts";
 import { EXPECTED_RESULT, expectsExpiry, expiredResult, unmetExpectation } from "./expect.ts";
 import type { Program } from "./program.ts";
 import type { ScenarioClientOptions } from "./scenario-client.ts";
-import type { Request } from "./steps.ts";
+import type { Request, Step } from "./steps.ts";
 
 export class ExpiredSession {
   /** From an expiry until the client takes another kind of step, or restarts. */
@@ -28,8 +28,10 @@ export class ExpiredSession {
   rejectDueSteps(program: Program, now: Millis): void {
     const { name: client, history, report } = this.#client;
     while (this.dueAt(program) <= now) {
-      const request = program.next() as Request;
+      const request = program.next() as Request & Step;
       program.taken(now);
+      history.requests?.onTaken(client, request, now);
+      history.requests?.onEnded(client, request);
       history.unsent.push({ client, request, at: history.now, isExpired: true });
       history.checkedSteps.of(client).add(request);
       const unmet = unmetExpectation(expiredResult(request, history.now), program);

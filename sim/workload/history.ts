@@ -7,6 +7,7 @@ import { DefaultMap } from "../base/default-map.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { CallerLog } from "./library/caller-log.ts";
+import type { RequestLog } from "./request-log.ts";
 import type { Act, MisbehaviourName, Request } from "./steps.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -190,6 +191,11 @@ export class ClientHistory {
   /** For a checker that must see each time a client receives bytes in a session, at a read-only server too. */
   onHeard: ((client: InSession) => void) | undefined;
 
+  /** @internal For a report of what the scenario's programs saw. It gets nothing of the closing checks. */
+  requests: RequestLog | undefined;
+  /** @internal When the simulator's own requests and faults began. */
+  closingChecksAt: Micros = Infinity;
+
   /** `epochOf`: the epoch that a server serves in now. */
   constructor(now: () => Micros, epochOf: (server: string) => number) {
     this.#now = now;
@@ -198,6 +204,12 @@ export class ClientHistory {
 
   get now(): Micros {
     return this.#now();
+  }
+
+  /** @internal The scenario's own part of the run has ended. */
+  beginClosingChecks(): void {
+    this.closingChecksAt = this.#now();
+    this.requests = undefined;
   }
 
   connected(client: string, session: bigint, server: string, forgotten = 0): Connection {

@@ -74,7 +74,9 @@ abstract class Recipe implements Program {
     this.#at = now;
     this.answered(call, now);
   }
-  onSession(session: bigint, resumed: boolean): void {
+  onSession(session: bigint, resumed: boolean, now: Millis): void {
+    // A recipe that waited for a reply or an event had no request due.
+    if (this.next() === undefined) this.#at = Math.max(this.#at, now);
     this.prefix = `${BigInt.asUintN(64, session).toString(16)}-`;
     this.#waits = false;
     this.begin(resumed);
@@ -160,8 +162,10 @@ class Lock extends Recipe {
     }
   }
 
-  onEvent(): void {
-    if (this.#stage === "wait") this.#stage = "list";
+  onEvent(_type: number, _path: string, now: Millis): void {
+    if (this.#stage !== "wait") return;
+    this.#stage = "list";
+    this.pause(now);
   }
 
   #onListed(names: readonly string[], now: Millis): void {

@@ -18,9 +18,13 @@ const REPLY_WITHIN: Millis = 300;
 /** From the reply to a change to its watch event: less than a client waits before it sends a ping. */
 const EVENT_WITHIN: Millis = 100;
 
-/** Once half-open connections have timed out, every client writes and reads. */
-export function serveClients(run: EnsembleRun): void {
+/** Waits until half-open connections have timed out. */
+export function awaitAftereffects(run: EnsembleRun): void {
   run.runTo(run.now + afterDelays(run.ensemble.world, aftereffectsOf(run.scenario)));
+}
+
+/** Every client writes and reads. */
+export function serveClients(run: EnsembleRun): void {
   const recoveryLimit = run.limitAfterDelays;
   run.expect("L1", finding`a server with a half-open connection does not rejoin`, recoveryLimit, () =>
     run.ensemble.united(),

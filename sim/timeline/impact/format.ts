@@ -1,18 +1,30 @@
 import type { Millis } from "../../../core/actor.ts";
-import { grouped, list, plural } from "../../base/text.ts";
+import { formatLength, grouped, list, plural } from "../../base/text.ts";
 import type { Impact } from "./impact.ts";
+import type { Outcome } from "./outcomes.ts";
+import { hasFailed, hasWaited, waitOf } from "./outcomes.ts";
 
 const LISTED_MAX = 3;
+const NO_IMPACT = "There was no outage, further election, expired session or failed request.";
 
 /** A sentence for each kind of impact that the run had. */
-export function formatImpact({ outages, elections, disconnections, expiredSessions, requests }: Impact): string[] {
-  return [
+export function formatImpact(
+  { outages, elections, disconnections, expiredSessions }: Impact,
+  outcomes: readonly Outcome[],
+  verdict: "passed" | "failed",
+): string[] {
+  const harm = [
     ...formatOutages(outages),
     ...formatElections(elections),
     ...formatDisconnections(disconnections),
     ...formatExpiries(expiredSessions),
-    ...formatRequests(requests),
+    ...formatFailures(outcomes),
+    ...formatWaits(outcomes, "write"),
+    ...formatWaits(outcomes, "read"),
   ];
+  // Beside a violation, the absence of an impact would read as a pass.
+  if (harm.length === 0 && verdict === "failed") return [];
+  return [...(harm.length > 0 ? harm : [NO_IMPACT]), ...formatAnswers(outcomes)];
 }
 
 function formatOutages(outages: Impact["outages"]): string[] {
@@ -54,29 +66,54 @@ function formatExpiries(expiries: Impact["expiredSessions"]): string[] {
   return [`${plural(expiries.length, "session")} of ${formatClients(expiries)} expired ${when}.`];
 }
 
-function formatRequests({ total, unanswered, unsent, errors }: Impact["requests"]): string[] {
-  const refused = Object.values(errors).reduce((sum, count) => sum + count, 0);
-  const failed = unanswered + unsent + refused;
-  if (failed === 0) return [];
-  const names = Object.keys(errors).sort((a, b) => errors[b]! - errors[a]!);
-  const shown = [...names.slice(0, LISTED_MAX), ...(names.length > LISTED_MAX ? ["others"] : [])];
+function formatFailures(outcomes: readonly Outcome[]): string[] {
+  const failed = outcomes.filter(hasFailed);
+  if (failed.length === 0) return [];
+  const part = (result: Outcome["result"], text: string): string[] => {
+    const count = failed.filter((one) => one.result === result).length;
+    return count > 0 ? [`${grouped(count)} ${text}`] : [];
+  };
   const kinds = [
-    ...(unanswered > 0 ? [`${grouped(unanswered)} got no reply`] : []),
-    ...(unsent > 0 ? [`${grouped(unsent)} could not be sent`] : []),
-    ...(refused > 0 ? [`${grouped(refused)} got an error (${list(shown)})`] : []),
+    ...part("no reply", "got no reply"),
+    ...part("not sent", "could not be sent"),
+    ...part("refused", `got an error (${formatErrors(failed)})`),
   ];
-  return [`${grouped(failed)} of ${plural(total, "request")} failed: ${list(kinds)}.`];
+  return [`${grouped(failed.length)} of ${plural(outcomes.length, "request")} failed: ${list(kinds)}.`];
+}
+
+function formatWaits(outcomes: readonly Outcome[], kind: Outcome["kind"]): string[] {
+  const all = outcomes.filter((one) => one.kind === kind);
+  const waited = all.filter(hasWaited);
+  if (waited.length === 0) return [];
+  const lengths = waited
+    .map(waitOf)
+    .sort((a, b) => a - b)
+    .map(formatLength);
+  const shortest = lengths[0];
+  const longest = lengths.at(-1);
+  const range = shortest === longest ? longest : `${shortest} to ${longest}`;
+  const median =
+    shortest !== longest && lengths.length > 2 ? ` (median ${lengths[Math.floor(lengths.length / 2)]})` : "";
+  const pending = waited.filter(({ result }) => result === "pending").length;
+  const open = pending > 0 ? `, and ${grouped(pending)} still had no result at the end` : "";
+  return [`${grouped(waited.length)} of ${plural(all.length, kind)} waited for ${range}${median}${open}.`];
+}
+
+function formatAnswers(outcomes: readonly Outcome[]): string[] {
+  const negative = outcomes.filter(({ result, error }) => result === "answered" && error !== undefined);
+  if (negative.length === 0) return [];
+  return [`${plural(negative.length, "request")} got a regular answer other than OK (${formatErrors(negative)}).`];
+}
+
+/** The most frequent first. */
+function formatErrors(outcomes: readonly Outcome[]): string {
+  const counts = new Map<string, number>();
+  for (const { error } of outcomes) if (error !== undefined) counts.set(error, (counts.get(error) ?? 0) + 1);
+  const names = [...counts].sort(([, a], [, b]) => b - a).map(([name]) => name);
+  return list([...names.slice(0, LISTED_MAX), ...(names.length > LISTED_MAX ? ["others"] : [])]);
 }
 
 /** Milliseconds matter only early in a run, and at the ends of a short period. */
 function instant(at: Millis, period: Millis = Infinity): string {
   return `${Number((Math.floor(at) / 1000).toFixed(at < 10_000 || period < 1000 ? 3 : 1))} s`;
-}
-
-/** "477 ms", "12.5 s", "2 min 1 s". */
-function formatLength(length: Millis): string {
-  if (length < 1000) return `${Math.max(1, Math.round(length))} ms`;
-  if (length < 60_000) return `${Number((length / 1000).toFixed(1))} s`;
-  const seconds = Math.round(length / 1000);
-  return `${Math.floor(seconds / 60)} min${seconds % 60 === 0 ? "" : ` ${seconds % 60} s`}`;
 }

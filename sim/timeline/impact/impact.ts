@@ -6,11 +6,13 @@ import type { Strike } from "../../faults/fault-log.ts";
 import type { Report } from "../../run/report.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
+import type { RequestLog } from "../../workload/request-log.ts";
 import type { EventLog } from "../event-log.ts";
-import { closingChecksAt } from "./closing-checks.ts";
+import { attemptsOf } from "./attempts.ts";
 import { disconnectionsOf } from "./disconnections.ts";
 import { outagesOf } from "./outages.ts";
-import { outcomesOf } from "./requests.ts";
+import type { Outcome, Totals } from "./outcomes.ts";
+import { outcomesOf, totalsOf } from "./outcomes.ts";
 
 /** The field `impact` of `replay --json`. docs/reference/formats.md describes it. */
 export interface Impact {
@@ -19,6 +21,8 @@ export interface Impact {
   readonly elections: readonly { readonly at: Millis; readonly leader: string; readonly epoch: number }[];
   readonly disconnections: readonly { readonly at: Millis; readonly lasted: Millis; readonly client: string }[];
   readonly expiredSessions: readonly { readonly at: Millis; readonly client: string }[];
+  readonly reads: Totals;
+  readonly writes: Totals;
   readonly requests: {
     readonly total: number;
     readonly unanswered: number;
@@ -30,21 +34,25 @@ export interface Impact {
 export interface Records {
   readonly log: EventLog;
   readonly history: ClientHistory;
+  readonly requests: RequestLog;
   readonly strikes: readonly Strike[];
 }
 
 export function impactOf(
   scenario: Scenario,
-  { log, history, strikes }: Records,
+  { log, history, requests, strikes }: Records,
   report: Report,
-): { readonly impact: Impact; readonly unanswered: readonly Call[] } {
-  const checksAt = closingChecksAt(scenario, history.calls, strikes, report);
+): { readonly impact: Impact; readonly outcomes: readonly Outcome[]; readonly unanswered: readonly Call[] } {
+  const checksAt = history.closingChecksAt;
   const end = Math.min(checksAt, history.now);
   const events = log.serverEvents.filter(({ at }) => at < checksAt);
-  const { total, unanswered, unsent, errors } = outcomesOf(scenario, history, checksAt, report.violation !== undefined);
+  const { sent, unanswered, errors } = attemptsOf(scenario, history, checksAt, report.violation !== undefined);
+  const outcomes = outcomesOf(scenario, requests, end);
+  const writes = outcomes.filter(({ kind }) => kind === "write");
+  const unsent = outcomes.filter(({ result }) => result === "not sent").length;
   const impact: Impact = {
     until: toMillis(end),
-    outages: outagesOf(scenario, events, strikes, log.truth, end)
+    outages: outagesOf(scenario, events, strikes, log.truth, writes, end)
       .filter(({ from }) => from < end)
       .map(({ from, until }) => ({
         at: toMillis(from),
@@ -62,9 +70,11 @@ export function impactOf(
       client,
     })),
     expiredSessions: expiriesOf(log, end),
-    requests: { total, unanswered: unanswered.length, unsent, errors },
+    reads: totalsOf(outcomes.filter(({ kind }) => kind === "read")),
+    writes: totalsOf(writes),
+    requests: { total: sent + unsent, unanswered: unanswered.length, unsent, errors },
   };
-  return { impact, unanswered };
+  return { impact, outcomes, unanswered };
 }
 
 /** A session that its client has had to replace is lost, even if the servers expire it only after `end`. */

@@ -1,6 +1,6 @@
 /**
- * Finds the periods in which no write could commit: either no leader had a quorum, or a txn waited for long and nothing
- * was committed meanwhile. No period contains a commit.
+ * Finds the periods in which no write could commit: either no leader had a quorum, or commits stalled until the leader
+ * or a client gave up. A stall that ends with a commit and fails no write is only slow. No period contains a commit.
  */
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
@@ -8,6 +8,9 @@ import type { Strike } from "../../faults/fault-log.ts";
 import type { Fault } from "../../faults/table.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Disks, RunEvent, TxnStep } from "../event-log.ts";
+import type { Outcome } from "./outcomes.ts";
+import { hasFailed } from "./outcomes.ts";
+import type { QuorumState } from "./write-quorum.ts";
 import { stallLimitOf, WriteQuorum } from "./write-quorum.ts";
 
 /** `until` is Infinity if the period has not ended. */
@@ -22,10 +25,11 @@ export function outagesOf(
   events: readonly RunEvent[],
   strikes: readonly Strike[],
   disks: Disks,
+  writes: readonly Outcome[],
   end: Micros,
 ): Period[] {
   const quorum = new WriteQuorum(scenario, disks);
-  const outages = new Outages(scenario, quorum);
+  const outages = new Outages(scenario, quorum, writes.filter(hasFailed));
   const changes = strikes
     .filter(({ at, until }) => until > at)
     .flatMap(({ at, until, fault }) => [
@@ -53,11 +57,14 @@ class Outages {
   /** How many faults make a standalone server discard the txns that it cannot log. */
   #obstacles = 0;
   #committedAt: Micros = -1;
-  #withoutQuorumSince: Micros | undefined = 0;
+  readonly #failedWrites: readonly Outcome[];
+  /** Since when no quorum has been present, and the worst state in that time. */
+  #withoutQuorum: { readonly since: Micros; worst: QuorumState } | undefined = { since: 0, worst: "absent" };
   /** The leader's newest uncommitted txn, and since when it has had one and has committed none. */
   #waiting: { readonly zxid: number; readonly since: Micros } | undefined;
 
-  constructor(scenario: Scenario, quorum: WriteQuorum) {
+  constructor(scenario: Scenario, quorum: WriteQuorum, failedWrites: readonly Outcome[]) {
+    this.#failedWrites = failedWrites;
     this.#quorum = quorum;
     this.#stallLimit = stallLimitOf(scenario) * MICROS_PER_MILLI;
     this.#isStandalone = scenario.standalone === true;
@@ -67,7 +74,7 @@ class Outages {
   on(event: RunEvent): void {
     const { leader } = this.#quorum;
     this.#quorum.on(event);
-    if (this.#quorum.leader !== leader) this.#endWait(event.at);
+    if (this.#quorum.leader !== leader) this.#abandonWait(event.at);
     if (event.kind !== "txn" || event.host !== leader) return;
     const [first, last] = this.#steps;
     if (event.step === first) this.#waiting = { zxid: event.zxid, since: this.#waiting?.since ?? event.at };
@@ -79,37 +86,48 @@ class Outages {
     this.#quorum.onFault(fault, change);
     if (!this.#isStandalone || fault.kind !== "diskFull") return;
     this.#obstacles += change;
-    if (this.#obstacles === 0) this.#endWait(at);
+    if (this.#obstacles === 0) this.#abandonWait(at);
   }
 
   checkQuorum(at: Micros): void {
-    if (!this.#quorum.canCommit) this.#withoutQuorumSince ??= at;
-    else if (this.#withoutQuorumSince !== undefined) {
-      this.#add(this.#withoutQuorumSince, at);
-      this.#withoutQuorumSince = undefined;
+    const { state } = this.#quorum;
+    if (state !== "present") {
+      this.#withoutQuorum ??= { since: at, worst: state };
+      if (state === "absent") this.#withoutQuorum.worst = state;
+    } else if (this.#withoutQuorum !== undefined) {
+      this.#add(this.#withoutQuorum.since, at);
+      this.#withoutQuorum = undefined;
     }
   }
 
   finish(end: Micros): Period[] {
-    if (this.#withoutQuorumSince !== undefined) this.#add(this.#withoutQuorumSince, Infinity);
-    if (this.#waiting !== undefined && this.#isStall(this.#waiting.since, end))
+    if (this.#withoutQuorum !== undefined) this.#add(this.#withoutQuorum.since, Infinity);
+    if (this.#waiting !== undefined && this.#failsWrite(this.#waiting.since, end))
       this.#add(this.#waiting.since, Infinity);
     return this.#periods;
   }
 
   #onCommit(at: Micros, zxid: number): void {
-    const newest = this.#waiting?.zxid ?? 0;
-    this.#endWait(at);
-    if (newest > zxid) this.#waiting = { zxid: newest, since: at };
-    if (this.#withoutQuorumSince !== undefined) {
-      // ACKs that were on their way can still commit a txn.
-      if (this.#isStall(this.#withoutQuorumSince, at)) this.#add(this.#withoutQuorumSince, at);
-      this.#withoutQuorumSince = at;
+    const waiting = this.#waiting;
+    if (waiting !== undefined && this.#failsWrite(waiting.since, at)) this.#add(waiting.since, at);
+    this.#waiting = waiting !== undefined && waiting.zxid > zxid ? { zxid: waiting.zxid, since: at } : undefined;
+    if (this.#withoutQuorum !== undefined) {
+      // ACKs that were on their way can still commit a txn. A delayed quorum that commits is only slow.
+      const { since, worst } = this.#withoutQuorum;
+      if (worst === "absent" ? this.#isStall(since, at) : this.#failsWrite(since, at)) this.#add(since, at);
+      this.#withoutQuorum = { since: at, worst: this.#quorum.state };
     }
     this.#committedAt = at;
   }
 
-  #endWait(at: Micros): void {
+  /** A client's write failed in this period, after it had waited through a stall. */
+  #failsWrite(from: Micros, until: Micros): boolean {
+    if (!this.#isStall(from, until)) return false;
+    return this.#failedWrites.some(({ due, ended }) => ended <= until && this.#isStall(Math.max(from, due), ended));
+  }
+
+  /** The leader will not commit the txns that wait. */
+  #abandonWait(at: Micros): void {
     if (this.#waiting !== undefined && this.#isStall(this.#waiting.since, at)) this.#add(this.#waiting.since, at);
     this.#waiting = undefined;
   }

@@ -9,12 +9,14 @@ import { silenceLimitOf, slownessOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { serversOf } from "../../scenario/scenario.ts";
 import type { Disks, RunEvent } from "../event-log.ts";
+import { WAIT_MIN } from "./outcomes.ts";
 
-const STALL_MIN: Millis = 500;
+/** "delayed": there is a quorum only with disks, links or processes that a long delay holds up. */
+export type QuorumState = "present" | "delayed" | "absent";
 
 /** A write that waits for less than this is only slow. */
 export function stallLimitOf(scenario: Scenario): Millis {
-  return STALL_MIN + 2 * slownessOf(scenario);
+  return WAIT_MIN + 2 * slownessOf(scenario);
 }
 
 export class WriteQuorum {
@@ -25,6 +27,7 @@ export class WriteQuorum {
   readonly #joined = new Map<string, number>();
   /** How many faults hold up each part: "host", "host disk" or "from>to". */
   readonly #blocked = new Map<string, number>();
+  readonly #delayed = new Map<string, number>();
   readonly #voters: Voters;
   readonly #scenario: Scenario;
 
@@ -33,9 +36,14 @@ export class WriteQuorum {
     this.#voters = new Voters(serversOf(scenario).slice(0, scenario.voters), (zxid) => payloads.get(zxid), scenario);
   }
 
-  get canCommit(): boolean {
+  get state(): QuorumState {
+    if (this.#canCommitWithout([this.#blocked, this.#delayed])) return "present";
+    return this.#canCommitWithout([this.#blocked]) ? "delayed" : "absent";
+  }
+
+  #canCommitWithout(heldUp: readonly ReadonlyMap<string, number>[]): boolean {
     const { leader } = this;
-    const isFree = (part: string): boolean => (this.#blocked.get(part) ?? 0) === 0;
+    const isFree = (part: string): boolean => heldUp.every((parts) => (parts.get(part) ?? 0) === 0);
     if (leader === undefined || !isFree(leader)) return false;
     const canLog = (host: string): boolean => isFree(host) && isFree(`${host} disk`);
     if (this.#scenario.standalone === true) return canLog(leader);
@@ -50,6 +58,7 @@ export class WriteQuorum {
   /** A fault begins (1) or ends (-1). */
   onFault(fault: Fault, change: number): void {
     for (const part of this.#blockedBy(fault)) this.#blocked.set(part, (this.#blocked.get(part) ?? 0) + change);
+    for (const part of this.#delayedBy(fault)) this.#delayed.set(part, (this.#delayed.get(part) ?? 0) + change);
   }
 
   on(event: RunEvent): void {
@@ -97,6 +106,13 @@ export class WriteQuorum {
         return separatedPairs(fault).map(([from, to]) => `${from}>${to}`);
       case "diskFull":
         return fault.room === 0 ? [`${fault.host} disk`] : [];
+      default:
+        return [];
+    }
+  }
+
+  #delayedBy(fault: Fault): string[] {
+    switch (fault.kind) {
       case "slowDisk":
         return this.#stalls(fault) ? [`${fault.host} disk`] : [];
       case "late":

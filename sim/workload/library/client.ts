@@ -176,6 +176,7 @@ export class LibraryClient implements ScenarioClient {
         return this.#runStep(cx, session, { op: "abandon" });
       }
       this.#program.taken(this.#now);
+      this.#options.history.requests?.onTaken(this.#options.name, step, this.#now);
       this.#runStep(cx, session, step);
     }
   }

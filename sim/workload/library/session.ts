@@ -266,7 +266,7 @@ export class LibrarySession {
   abandon(): void {
     const requests = [...this.#pending, ...this.#local].map(({ request }) => request);
     for (const request of new Set([...requests, ...this.#retries.unsettled]))
-      this.#checkExpected(request, { ...NO_REPLY, request });
+      this.#endStep(request, { ...NO_REPLY, request });
   }
 
   #addAuth(cx: Context, request: Request & { readonly op: "addAuth" }): void {
@@ -354,7 +354,7 @@ export class LibrarySession {
     const isAnswered = (request.op === "addAuth" || request.op === "removeWatches") && !LOSSES.has(err);
     const result = sent ?? { ...NO_REPLY, request, ...(isAnswered && { answered: this.#caller.history.now, err }) };
     // The library also rejects with SESSIONEXPIRED when its caller closes it.
-    this.#checkExpected(request, result, err === Code.SESSIONEXPIRED && !this.#isClosing && expectsExpiry(request));
+    this.#endStep(request, result, err === Code.SESSIONEXPIRED && !this.#isClosing && expectsExpiry(request));
     if (result.answered !== Infinity) this.#observer.onResult(sent);
   }
 
@@ -416,9 +416,10 @@ export class LibrarySession {
   }
 
   /** The request of `result` is a copy of `step` if the library has sent it in another form. */
-  #checkExpected(step: Request, result: StepResult, isExpired = false): void {
+  #endStep(step: Request, result: StepResult, isExpired = false): void {
     const { name: client, history, program } = this.#caller;
     const { request, answered } = result;
+    history.requests?.onEnded(client, step, result);
     if ("expect" in request && answered === Infinity && !history.calls.some((call) => call.request === request))
       history.unsent.push({ client, request, at: history.now, isExpired });
     if (!hasExpectation(step)) return;

@@ -150,9 +150,10 @@ export class Traffic implements ClientPackets {
       default: {
         const next = this.#pending.find(({ sent }) => sent === undefined);
         const request = next && asSent(next.request, type, r.bytes.subarray(r.offset, r.end));
-        if (request !== undefined) {
-          if (next!.repeats !== undefined) history.retry(next!.repeats);
-          return void this.#inFlight.push((next!.sent = ask(request)));
+        if (next !== undefined && request !== undefined) {
+          if (next.repeats !== undefined) history.retry(next.repeats);
+          history.requests?.onSent(this.#caller.name, next.request);
+          return void this.#inFlight.push((next.sent = ask(request)));
         }
         const due = next === undefined ? "no call is waiting" : `its next call ${formatAct(next.request)}`;
         this.#caller.report("K1", `sent another request (type ${type}, xid ${xid}) although ${due}`);
