@@ -27,10 +27,9 @@ export interface Recording {
   readonly verdict?: readonly string[];
   /** What the clients suffered, in sentences. */
   readonly impact?: readonly string[] | undefined;
+  readonly strip?: Strip | undefined;
   /** Without a violation, the page opens on the run up to `until`, with the instant `at` selected. */
-  readonly opening?:
-    | { readonly until: number; readonly at: number; readonly firstFaultAt?: number | undefined }
-    | undefined;
+  readonly opening?: { readonly until: number; readonly at: number } | undefined;
   readonly timeline?: readonly { readonly at: number; readonly text: string }[];
   /** In order of time. */
   readonly states?: readonly StateChange[];
@@ -39,6 +38,18 @@ export interface Recording {
   /** The trace hash of a simulated run, in hexadecimal. */
   readonly hash?: string;
 }
+
+/** What the clients suffered, over time. Each list is in order of time. */
+export interface Strip {
+  /** When requests ended. */
+  readonly answered: readonly number[];
+  readonly failed: readonly number[];
+  /** When sessions expired. */
+  readonly expired: readonly number[];
+  /** None lies within another. */
+  readonly waits: readonly Wait[];
+}
+export type Wait = readonly [due: number, ended: number];
 
 export interface RecordedViolation {
   readonly at: number;
@@ -107,7 +118,7 @@ export const ITEMS_MAX = 200_000;
 export function windowed(recording: Recording, limit: number = ITEMS_MAX): Recording {
   const all = recording.items.toSorted((a, b) => a.at - b.at);
   if (all.length <= limit) return { ...recording, items: all };
-  const { violation, states = [], timeline = [], notes = [] } = recording;
+  const { violation, opening, states = [], timeline = [], notes = [] } = recording;
   const messages = all.filter(({ to }) => to !== undefined);
   const room = limit - (all.length - messages.length);
   if (violation === undefined && room >= 0) {
@@ -124,6 +135,7 @@ export function windowed(recording: Recording, limit: number = ITEMS_MAX): Recor
   const note = `This run has ${all.length} events, more than the limit of ${limit}. Shown: ${range}, ${violation ? "around the violation" : "the end of the run"}.`;
   return {
     ...recording,
+    ...(opening && { opening: { ...opening, at: Math.max(opening.at, from) } }),
     items: [...earlier.slice(-limit), ...all.slice(first, first + limit)],
     states: [
       ...[...initial.values()].filter((change) => change[4] !== null).sort((a, b) => a[0] - b[0]),

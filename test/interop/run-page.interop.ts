@@ -57,7 +57,7 @@ async function enter(label: string, value: string, within = page.locator("body")
 test("the HTML page of a ZOOKEEPER-4643 run opens at the violation, with causes and server differences", async () => {
   await open("4643.html");
   await text("h1").toMatch(/D2 .*server1 writes currentEpoch 2 .*1:4, not all durable/);
-  await text("li").toMatch(/killed.*OK \(1:4\).*DIFF.*1:4: not durable.*writes currentEpoch 2/);
+  await text("footer li").toMatch(/killed.*OK \(1:4\).*DIFF.*1:4: not durable.*writes currentEpoch 2/);
   await text(".differs").toContain("as-well not durable durable durable");
   expect(await page.getByLabel("Heartbeats").isChecked()).toBe(false);
   await tab("timeline");
@@ -88,7 +88,7 @@ fullTest("run viewer: each control redraws the diagram, and a reload restores th
     ...["Messages", "Operations", "Log writes", "Compress time"].map((name) => () => page.getByLabel(name).click()),
     () =>
       page
-        .getByText("Lanes")
+        .getByText("Lanes", { exact: true })
         .click()
         .then(() => page.getByLabel("server3").click()),
   ];
@@ -101,7 +101,7 @@ fullTest("run viewer: each control redraws the diagram, and a reload restores th
   await eventually(() => address("tab")).toBe("help");
   const state = await page.locator("body").ariaSnapshot();
   await page.reload();
-  await page.getByText("Lanes").click();
+  await page.getByText("Lanes", { exact: true }).click();
   expect(await page.locator("body").ariaSnapshot()).toBe(state);
   expect(await page.locator("html").getAttribute("class")).toBe("dark");
 });
@@ -109,7 +109,7 @@ fullTest("run viewer: each control redraws the diagram, and a reload restores th
 test("run viewer: search lists its matches, and Enter moves the cursor to one", async () => {
   await open("4643.html");
   await page.keyboard.type("/newleader epoch 2\n");
-  await text("li").toMatch(/^\S+ s server2 → server1: NEWLEADER epoch 2$/);
+  await text("footer li").toMatch(/^\S+ s server2 → server1: NEWLEADER epoch 2$/);
   await text("thead").toContain(await page.locator("li time").innerText());
 });
 
@@ -166,7 +166,7 @@ test("run viewer: shows why a lock was held twice, from the recording of a user'
   runNode([path.join(ROOT, "test/compat/fixtures/0.1.0/lock.mjs")], { cwd });
   const [file] = readdirSync(path.join(cwd, ".vivarium")).filter((name) => /^my-lock.*html$/.test(name));
   await open(`.vivarium/${file}`);
-  await text("li").toMatch(
+  await text("footer li").toMatch(
     /(ann|bob) holds the lock.*\1's session \S+ expires, deleting \/lock.*(?!\1)(ann|bob) holds the lock/,
   );
   await text("[role=tab]").not.toMatch(/what if/i);
@@ -174,13 +174,13 @@ test("run viewer: shows why a lock was held twice, from the recording of a user'
 
 fullTest("run viewer: the page of a torture failure shows the change that a one-shot watch missed", async () => {
   await open(/Run page: (.*)/.exec(vivarium("torture --only 10 --seeds 1 --story").stdout)![1]!);
-  await text("li").toMatch(/never saw NodeDataChanged .*one-shot/);
+  await text("footer li").toMatch(/never saw NodeDataChanged .*one-shot/);
 });
 
 fullTest("run viewer: draws a scenario that was replayed with real processes", async () => {
   vivarium("replay uncommitted-write-truncated --real --html real.html");
   await open("real.html", { tab: "events" });
-  await text("li").toMatch(/leader, epoch \d.*partition/);
+  await text("footer li").toMatch(/leader, epoch \d.*partition/);
 });
 
 test("check --html draws the operation that cannot be linearized", async () => {
@@ -192,7 +192,7 @@ test("check --html draws the operation that cannot be linearized", async () => {
   write("history.json", JSON.stringify(operations));
   expect(vivarium("check history.json --html history.html").status).toBe(1);
   await open("history.html");
-  await text("li").toMatch(/write 1 \(#1.*read → 1 \(#2.*process c read → null \(fits no order/);
+  await text("footer li").toMatch(/write 1 \(#1.*read → 1 \(#2.*process c read → null \(fits no order/);
 });
 
 fullTest("--open opens the run's HTML page in the user's browser", async () => {
@@ -251,8 +251,12 @@ test("run viewer: HTML in names, data, logs and the URL is shown as text, not in
 });
 
 /** The texts of the diagram's last frame, with their positions. */
-async function paintedTexts(file: string, width: number): Promise<{ text: string; x: number; y: number; w: number }[]> {
-  await page.setViewportSize({ width, height: 820 });
+async function paintedTexts(
+  file: string,
+  width: number,
+  height = 820,
+): Promise<{ text: string; x: number; y: number; w: number }[]> {
+  await page.setViewportSize({ width, height });
   await page.addInitScript(`
     const { fillText, fillRect } = CanvasRenderingContext2D.prototype;
     CanvasRenderingContext2D.prototype.fillRect = function (x, y, w, h) {
@@ -292,7 +296,7 @@ test("run page: on a phone, no tab or menu widens the page, and the heading is s
       `(({ scrollHeight, clientHeight }) => scrollHeight - clientHeight)(document.querySelector("h1"))`,
     ),
   ).toBe(0);
-  for (const control of [...(await page.getByRole("tab").all()), page.getByText("Lanes")]) {
+  for (const control of [...(await page.getByRole("tab").all()), page.getByText("Lanes", { exact: true })]) {
     await control.click();
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
   }
@@ -306,10 +310,23 @@ test("run page: the labels of the time axis differ from each other", async () =>
   expect(new Set(labels).size).toBe(labels.length);
 });
 
+test("run page: at 1366×768, all causes of a small failure are in view below the strip", async () => {
+  const texts = await paintedTexts("4643.html", 1366, 768);
+  const { height } = await page.locator(".diagram").boundingBox();
+  const stripEnd = texts.find(({ text }) => text.startsWith("wait ≤")).y;
+  const inView = texts.filter(({ text, y }) => /^\d$/.test(text) && y > stripEnd + 10 && y < height);
+  expect(inView).toHaveLength(await page.locator("li b").count());
+  const last = await page.locator("li b").last().boundingBox();
+  expect(last.y + last.height).toBeLessThanOrEqual(768);
+});
+
 fullTest("run page: an incident opens with its impact and round ticks, before the closing checks", async () => {
   vivarium("replay data-center-outage --html incident.html");
   const labels = (await paintedTexts("incident.html", 1366)).map(({ text }) => text);
   expect(labels.filter((label) => /^\d+ s$/.test(label)).length).toBeGreaterThan(4);
   await text("header").toMatch(/No write could commit for 2 min.*20 sessions/);
   await text("tbody").not.toMatch(/not durable|calm/);
+  expect(labels).toEqual(expect.arrayContaining(["116 answered", "34 failed", "20 expired", "20.000 s"]));
+  await text("thead").toContain("State at 20.000 s");
+  await text("[aria-current=true]").toContain("20.000 s");
 });

@@ -9,7 +9,7 @@ import { formatTime } from "../recording.ts";
 import type { Span } from "./layout.ts";
 import { describe, panned, zoomed } from "./layout.ts";
 import type { Scene } from "./paint.ts";
-import { Frame, GUTTER, minimumHeight } from "./paint.ts";
+import { Frame, GUTTER, headHeight, minimumHeight } from "./paint.ts";
 
 interface Props extends Scene {
   readonly onSpan: (span: Span) => void;
@@ -48,8 +48,8 @@ export function Diagram(props: Props): VNode {
     if (selected !== undefined && selected === clicked.current) return;
     const item = selected ?? layout.shapes.findLast(({ step }) => step > 0)?.item;
     const top = item && frame.current?.topOf(item);
-    if (top !== undefined && (top < scroll || top > scroll + viewport.height - 120))
-      outer.current!.scrollTop = top - 80;
+    if (top !== undefined && (top < scroll + headHeight(layout) || top > scroll + viewport.height - 120))
+      outer.current!.scrollTop = top - headHeight(layout) - 54;
   }, [selected ?? recording, width > 0]);
 
   const fractionAt = (x: number): number => (x - GUTTER) / (width - GUTTER);

@@ -13,26 +13,23 @@ interface Props {
   readonly recording: Recording;
   readonly entries: readonly (Item | { readonly at: number; readonly text: string })[];
   readonly cursor: number;
-  /** The list begins at this instant instead of following the cursor. */
-  readonly opensAt?: number | undefined;
   readonly numbered?: boolean;
   readonly onPick: (at: number, item?: Item) => void;
 }
 
 const SHOWN_MAX = 200;
 
-export function EventList({ recording, entries, cursor, opensAt, numbered, onPick }: Props): VNode {
+export function EventList({ recording, entries, cursor, numbered, onPick }: Props): VNode {
   const current = firstIndex(entries, ({ at }) => at > cursor) - 1;
-  const shown = opensAt === undefined ? current : firstIndex(entries, ({ at }) => at >= opensAt);
-  const first = Math.max(0, Math.min(shown - SHOWN_MAX / 2, entries.length - SHOWN_MAX));
+  const first = Math.max(0, Math.min(current - SHOWN_MAX / 2, entries.length - SHOWN_MAX));
   const list = useRef<HTMLOListElement>(null);
   useEffect(() => {
-    const row = list.current!.children[shown - first];
-    if (numbered || row === undefined) return;
-    if (opensAt === undefined) return row.scrollIntoView({ block: "nearest" });
-    const panel = list.current!.parentElement!;
-    panel.scrollTop += row.getBoundingClientRect().top - panel.getBoundingClientRect().top;
-  }, [shown]);
+    const row = list.current?.children[current - first]?.getBoundingClientRect();
+    const panel = list.current?.parentElement;
+    if (numbered || !row || !panel) return;
+    const { top, bottom, height } = panel.getBoundingClientRect();
+    if (row.top < top || row.bottom > bottom) panel.scrollTop += row.top - top - Math.max(0, height - row.height) / 2;
+  }, [current, entries]);
   return (
     <ol ref={list}>
       {entries.slice(first, first + SHOWN_MAX).map((entry, i) => (
@@ -49,7 +46,7 @@ export function EventList({ recording, entries, cursor, opensAt, numbered, onPic
       ))}
       {entries.length > SHOWN_MAX && (
         <li>
-          Showing the {SHOWN_MAX} of {entries.length} around {opensAt === undefined ? "the cursor" : "the first fault"}.
+          Showing the {SHOWN_MAX} of {entries.length} around the cursor.
         </li>
       )}
     </ol>

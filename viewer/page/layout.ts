@@ -5,6 +5,8 @@
 import type { Item, Kind, Recording } from "../recording.ts";
 import type { Axis } from "./axis.ts";
 import { compressedAxis, LINEAR } from "./axis.ts";
+import type { StripRow } from "./strip.ts";
+import { stripRowsOf } from "./strip.ts";
 
 export interface Lane {
   readonly name: string;
@@ -26,6 +28,7 @@ export interface Shape {
 }
 export interface Layout {
   readonly axis: Axis;
+  readonly strip: readonly StripRow[];
   readonly lanes: readonly Lane[];
   /** In order of time. */
   readonly shapes: readonly Shape[];
@@ -91,7 +94,7 @@ export function layOut(recording: Recording, hidden: readonly string[], linear: 
   const opening = violation
     ? padded(first ? axis.position(first.at) : start, axis.position(violation.at), 0.26)
     : ownPart;
-  return { axis, lanes, shapes, whole, opening };
+  return { axis, strip: stripRowsOf(recording.strip), lanes, shapes, whole, opening };
 }
 
 /** `after` is the margin on the right, where the labels of the last causes go. */

@@ -62,9 +62,11 @@ function App(): VNode {
         </h1>
         {!violation && <small>{verdict.slice(1).join(" ")}</small>}
         {impact.length > 0 && (
-          <p class="impact">
-            <b>Impact:</b> {impact.join(" ")}
-          </p>
+          <ul class="impact" aria-label="Impact">
+            {impact.map((text) => (
+              <li>{text}</li>
+            ))}
+          </ul>
         )}
       </header>
       {notes.map((note) => (

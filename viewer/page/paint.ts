@@ -5,14 +5,17 @@
  */
 import type { Item, Kind, Recording } from "../recording.ts";
 import { formatTime } from "../recording.ts";
-import type { Layout, Shape, Span } from "./layout.ts";
+import type { Lane, Layout, Shape, Span } from "./layout.ts";
 import { roundestBetween } from "./ticks.ts";
 
 export const GUTTER = 92;
 const RULER = 26;
+const STRIP_ROW = 14;
 const ROW = 16;
 /** A lane's room for fault labels and its main bar. */
 const HEAD = 42;
+/** On a low screen, the rows of the lanes move this much closer before the diagram scrolls. */
+const PITCH_MIN = 0.85;
 /** With more shapes on screen, they are drawn as a density plot without labels. */
 const DETAILED_MAX = 900;
 /** Up to this many arrows on screen have their full strength. */
@@ -47,8 +50,17 @@ export interface Scene {
 }
 type Box = readonly [x1: number, y1: number, x2: number, y2: number];
 
-export function minimumHeight({ lanes }: Layout): number {
-  return lanes.reduce((sum, { rows }) => sum + HEAD + rows * ROW + 4, RULER);
+/** The ruler and the strip, which stay in view above the lanes. */
+export function headHeight({ strip }: Layout): number {
+  return RULER + strip.length * STRIP_ROW;
+}
+
+export function minimumHeight(layout: Layout): number {
+  return headHeight(layout) + Math.ceil(PITCH_MIN * heightOf(layout.lanes));
+}
+
+function heightOf(lanes: readonly Lane[]): number {
+  return lanes.reduce((sum, { rows }) => sum + HEAD + rows * ROW + 4, 0);
 }
 
 export class Frame {
@@ -57,29 +69,35 @@ export class Frame {
   readonly #width: number;
   readonly #height: number;
   readonly #colors: Readonly<Record<string, string>>;
-  readonly #tops = [RULER];
+  readonly #tops: number[];
   /** Spare height of each lane. */
   readonly #spare: number;
+  readonly #pitch: number;
   readonly #labels: Box[] = [];
   readonly #callouts: [Box, Item][] = [];
   /** Where each message label was last drawn: a broadcast is labelled once. */
   readonly #labelled = new Map<string, number>();
   #drawn: Shape[] = [];
   #arrowStrength = 1;
+  #scroll = 0;
 
   constructor(g: CanvasRenderingContext2D, scene: Scene, width: number, height: number) {
     [this.#g, this.#scene, this.#width, this.#height] = [g, scene, width, height];
     const style = getComputedStyle(g.canvas);
     const names = [...Object.values(COLORS), "bad", "back", "panel", "line"];
     this.#colors = Object.fromEntries(names.map((name) => [name, style.getPropertyValue(`--${name}`)]));
-    this.#spare = Math.min(70, (height - minimumHeight(scene.layout)) / scene.layout.lanes.length);
-    for (const { rows } of scene.layout.lanes)
-      this.#tops.push(this.#tops.at(-1)! + HEAD + rows * ROW + 4 + this.#spare);
+    const { lanes } = scene.layout;
+    const room = height - headHeight(scene.layout);
+    this.#pitch = Math.min(1, room / heightOf(lanes));
+    this.#spare = Math.min(70, Math.max(0, room - heightOf(lanes)) / lanes.length);
+    this.#tops = [headHeight(scene.layout)];
+    for (const lane of lanes) this.#tops.push(this.#tops.at(-1)! + this.#pitch * heightOf([lane]) + this.#spare);
   }
 
-  /** `scroll` keeps the ruler in view. */
+  /** `scroll` keeps the ruler and the strip in view. */
   paint(scroll: number): void {
     const { layout, span, recording, cursor } = this.#scene;
+    this.#scroll = scroll;
     this.#rect("back", 1, 0, 0, this.#width, this.#height);
     for (const top of this.#tops) this.#rect("line", 1, 0, Math.round(top), this.#width, 1);
     const [from, until] = span;
@@ -101,10 +119,12 @@ export class Frame {
     for (const pass of [1, 0, 3, 2])
       for (const shape of shapes) if (shape.step === 0 && layer(shape) === pass) this.#label(shape);
     this.#gutter();
+    this.#strip(scroll + RULER, marks);
     this.#ruler(scroll, marks);
   }
 
   itemAt(x: number, y: number): Item | undefined {
+    if (y < this.#scroll + headHeight(this.#scene.layout)) return this.#barAt(x, y);
     const inside = (box: Box): boolean => overlaps(box, [x - 3, y, x + 3, y]);
     return (
       this.#callouts.find(([box]) => inside(box))?.[1] ??
@@ -127,8 +147,12 @@ export class Frame {
     const { span } = this.#scene;
     return GUTTER + ((position - span[0]) / (span[1] - span[0])) * (this.#width - GUTTER);
   }
+  #timeAt(x: number): number {
+    const { layout, span } = this.#scene;
+    return layout.axis.time(span[0] + ((x - GUTTER) / (this.#width - GUTTER)) * (span[1] - span[0]));
+  }
   #y(lane: number, row: number): number {
-    return this.#tops[lane]! + this.#spare * 0.3 + HEAD + (row < 0 ? -12 : row * ROW + ROW / 2);
+    return this.#tops[lane]! + this.#spare * 0.3 + this.#pitch * (HEAD + (row < 0 ? -12 : row * ROW + ROW / 2));
   }
 
   /** A rectangle, or the two ends of an arrow. An undelivered message stops short of its target. */
@@ -257,7 +281,9 @@ export class Frame {
     // On a narrow screen the places nearby may all be taken.
     for (let dy = 22; dy < this.#height; dy += 11) offsets.push(dy, -dy);
     const boxes = offsets.map((dy): Box => [left, anchor + dy - 10, left + width, anchor + dy + 10]);
-    const box = boxes.find((one) => one[1] >= RULER && one[3] <= this.#height && this.#reserve(one)) ?? boxes[0]!;
+    const box =
+      boxes.find((one) => one[1] >= headHeight(this.#scene.layout) && one[3] <= this.#height && this.#reserve(one)) ??
+      boxes[0]!;
     this.#callouts.push([box, item]);
     const y = box[1] + 10;
     g.lineWidth = 1.2;
@@ -314,10 +340,45 @@ export class Frame {
     });
   }
 
+  #strip(top: number, marks: readonly [number, string, string][]): void {
+    const { strip, axis } = this.#scene.layout;
+    const lefts = Array.from({ length: Math.ceil((this.#width - GUTTER) / COLUMN) }, (_, i) => GUTTER + i * COLUMN);
+    const periods = lefts.map((x) => [this.#timeAt(x), this.#timeAt(x + COLUMN)] as const);
+    this.#g.font = `11px ${FONT}`;
+    for (const [i, { title, tone, scale, measure }] of strip.entries()) {
+      const y = top + i * STRIP_ROW;
+      const base = y + STRIP_ROW - 1;
+      this.#rect("panel", 1, 0, y, this.#width, STRIP_ROW);
+      this.#rect("line", 1, 0, base, this.#width, 1);
+      for (const [at, color] of marks) {
+        const x = this.#x(axis.position(at));
+        if (x >= GUTTER) this.#rect(color, 1, x - 1, y, 2, STRIP_ROW);
+      }
+      const values = periods.map((period) => measure(...period));
+      const full = scale ?? Math.max(...values);
+      for (const [column, value] of values.entries()) {
+        const height = Math.ceil(((STRIP_ROW - 2) * value) / full);
+        if (value > 0) this.#rect(tone, 0.85, GUTTER + column * COLUMN, base - height, COLUMN, height);
+      }
+      this.#pen(tone, 1);
+      this.#g.fillText(title, 10, base - 3, GUTTER - 12);
+    }
+  }
+
+  /** A bar of the strip, as an item that can be described and selected. */
+  #barAt(x: number, y: number): Item | undefined {
+    const row = this.#scene.layout.strip[Math.floor((y - this.#scroll - RULER) / STRIP_ROW)];
+    if (row === undefined || x < GUTTER) return undefined;
+    const left = x - ((x - GUTTER) % COLUMN);
+    const at = this.#timeAt(left);
+    const end = this.#timeAt(left + COLUMN);
+    const value = row.measure(at, end);
+    return value > 0 ? { kind: "event", lane: "", at, end, label: row.describe(value) } : undefined;
+  }
+
   #ruler(top: number, marks: readonly [number, string, string][]): void {
     const {
       layout: { axis },
-      span: [from, until],
       recording,
     } = this.#scene;
     this.#rect("panel", 1, 0, top, this.#width, RULER);
@@ -331,10 +392,9 @@ export class Frame {
       this.#rect(color, 1, x, top + 4, width, RULER - 4);
       this.#text(text, x + 6, top + 15, "back");
     }
-    const timeAt = (x: number): number => axis.time(from + ((x - GUTTER) / (this.#width - GUTTER)) * (until - from));
     let previous = "";
     for (let left = GUTTER; left < this.#width; left += TICK_SPACING) {
-      const time = roundestBetween(timeAt(left), timeAt(left + TICK_LEEWAY));
+      const time = roundestBetween(this.#timeAt(left), this.#timeAt(left + TICK_LEEWAY));
       const label = formatTime(time, recording, 6).replace(/\.?0+ s$/, " s");
       const x = this.#x(axis.position(time));
       const right = x + this.#g.measureText(label).width + 6;

@@ -124,7 +124,6 @@ export function RunView({ recording, address, update, toggleTheme, whatIf }: Pro
   );
   const tab = tabs.find((name) => name === address.tab) ?? tabs[0];
   const list = { recording, cursor, onPick: select };
-  const opensAt = violation || address.at !== undefined ? undefined : recording.opening?.firstFaultAt;
   // Panning must not rebuild the tables.
   const inspector = useMemo(
     () => states.length > 0 && <Inspector recording={recording} cursor={cursor} />,
@@ -177,7 +176,7 @@ export function RunView({ recording, address, update, toggleTheme, whatIf }: Pro
                 ))}
               </>
             )}
-            {tab === "timeline" && <EventList {...list} entries={timeline} opensAt={opensAt} />}
+            {tab === "timeline" && <EventList {...list} entries={timeline} />}
             {tab === "events" && <EventList {...list} entries={found} />}
             {tab === "what if" && whatIf!(cursor)}
             {tab === "help" && (
@@ -185,6 +184,8 @@ export function RunView({ recording, address, update, toggleTheme, whatIf }: Pro
                 <p>
                   Drag to pan, scroll to zoom, click to select an instant. Arrows are messages; a cross marks one that
                   was not delivered. Shaded bands are faults. A zxid is written epoch:counter, in hexadecimal.
+                  {layout.strip.length > 0 &&
+                    " The strip above the lanes shows when requests were answered or failed, the longest wait under way, and when sessions expired. Point at a bar for its figure."}
                 </p>
                 <ul>
                   {Object.entries(keys).map(([key, [text]]) => (

@@ -9,6 +9,7 @@ import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { causesOf } from "./causes.ts";
 import { openingOf } from "./opening.ts";
 import { recordRun } from "./run.ts";
+import { stripOf } from "./strip.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 
 /** A longer run is not repeated for its causes, because a recording holds every packet. */
@@ -42,8 +43,9 @@ export function recordScenario(scenario: Scenario, mutants: Mutants): Required<P
   };
   const recording = recordRun({ ...hosts, log, timeline, violation, probe });
   const opening = timeline.measured && openingOf(recording.items, timeline.measured, log.serverEvents);
+  const strip = timeline.measured && stripOf(timeline.measured, timeline.outcomes);
   return {
-    recording: { ...recording, impact: timeline.impact, opening, hash: hash.toString(16) },
+    recording: { ...recording, impact: timeline.impact, strip, opening, hash: hash.toString(16) },
     experiment: { scenario: writeScenario(scenario), mutants: [...mutants] },
   };
 }

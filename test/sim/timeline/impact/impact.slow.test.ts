@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import { formatTimeline, runScenario, scenario } from "../../../../sim/index.ts";
 import { timelineOf } from "../../../../sim/replay/timeline-of.ts";
+import { unrolled } from "../../../../sim/scenario/unroll.ts";
+import { stripRowsOf } from "../../../../viewer/page/strip.ts";
 import { recordScenario } from "../../../../viewer/record/scenario.ts";
 
 const config = { tickTime: 2000, maxSessionTimeout: 40_000 };
@@ -12,7 +14,7 @@ const writer = client([{ at: 1500, op: "create", path: "/a" }]);
 function run(faults, more = {}) {
   const scheduled = faults.map((fault) => ({ when: { at: 1000 }, fault }));
   const given = { config, calmAt: 20_000, phases: ["service"], clients: [client()], faults: scheduled, ...more };
-  const timeline = timelineOf(scenario(given));
+  const timeline = timelineOf(unrolled(scenario(given)));
   expect(timeline.report.violation).toBeUndefined();
   return timeline;
 }
@@ -20,6 +22,7 @@ const halfSeconds = (time) => Math.round(time / 500) / 2;
 const periodsOf = ({ measured }) => measured.outages.map(({ at, lasted }) => [at, at + lasted].map(halfSeconds));
 const stall = (host) => ({ kind: "slowDisk", host, by: 3000, lasts: 3000 });
 const fullDisk = (room) => ({ kind: "diskFull", host: "server1", room, lasts: 3000 });
+const slowDisks = (by) => ({ kind: "slowDisk", host: "servers", by, lasts: 5200 });
 const slowLink = (to) => ({ kind: "slow", from: "server3", to, by: 2000, lasts: 3000 });
 
 test.each([
@@ -41,7 +44,13 @@ test.each([
   ["a stalled leader", [{ ...stall("server3"), kind: "slowProcess" }], {}, [[1, 4]]],
   ["followers that commit without the leader's disk", [stall("server3")], { clients: [writer] }, []],
   ["two stalled disks", [stall("server1"), stall("server3")], {}, [[1, 4]]],
-  ["a delayed proposal", [slowLink("server1"), slowLink("server2")], { clients: [writer] }, [[1.5, 3.5]]],
+  ["a delayed proposal", [slowLink("server1"), slowLink("server2")], { clients: [writer] }, []],
+  [
+    "disks that are slow until a write fails",
+    [slowDisks(5000)],
+    { ...standalone, clients: [{ ...writer, sessionTimeout: 4000 }] },
+    [[1.5, 6.5]],
+  ],
   ["a standalone server down", [{ kind: "crash", host: "server1", down: 3000 }], standalone, [[1, 4]]],
   ["a standalone server's full disk", [fullDisk(0)], { ...standalone, clients: [writer] }, [[1, 4]]],
   ["a write that fills a standalone server's disk", [fullDisk(9)], { ...standalone, clients: [writer] }, [[1.5, 4]]],
@@ -113,8 +122,94 @@ test("read-only connections and simultaneous faults are folded", () => {
   expect(text).toContain("8 clients connect read-only");
 });
 
-test("the page's timeline opens at the first fault", () => {
+test("the page opens at the first fault", () => {
   const faults = [1000, 2000].map((at) => ({ when: { at }, fault: { kind: "pause", host: "server1", lasts: 10 } }));
   const { recording } = recordScenario(scenario({ faults, phases: [] }), new Set());
-  expect(recording.opening.firstFaultAt).toBe(1_000_000);
+  expect(recording.opening.at).toBe(1_000_000);
+});
+
+test.each([{}, standalone, { ...standalone, config: { tickTime: 100, maxSessionTimeout: 40_000 } }])(
+  "slow writes are waits, and no outage: %j",
+  (more) => {
+    const writes = { at: 1500, op: "setData", path: "/", expect: "OK", within: 1500, repeat: { times: 8, every: 500 } };
+    const { impact } = run([slowDisks(600)], { ...more, clients: [client([writes])] });
+    expect(impact).toEqual([expect.stringMatching(/^8 of 8 writes waited for \d+ ms to 1\.\d s \(median/)]);
+  },
+);
+
+test.each([false, true])("a request waits from the time that it falls due (library: %s)", (library) => {
+  const steps = [...writer.steps, { at: 3000, op: "getData", path: "/a" }];
+  const clients = [{ ...client(steps), library, pipeline: 1 }];
+  const { impact } = run([{ kind: "partition", groups: [["client1"], ["servers"]], lasts: 14_000 }], { clients });
+  expect(impact).toEqual(["1 of 1 write waited for 13.5 s.", "1 of 1 read waited for 12 s."]);
+});
+
+test("NODEEXISTS is an answer, and the refusal of a full disk is a failure even if the step expects it", () => {
+  const create = (at, result) => ({ at, op: "create", path: "/a", expect: result });
+  const answered = [create(500, "OK"), create(600, "NODEEXISTS")];
+  expect(run([], { clients: [client(answered)] }).impact).toEqual([
+    "There was no outage, further election, expired session or failed request.",
+    "1 request got a regular answer other than OK (NODEEXISTS).",
+  ]);
+  const refused = [{ at: 1100, op: "create", path: "/b" }, create(3800, "NOTREADONLY")];
+  const { measured, impact } = run([fullDisk(0)], { ...standalone, clients: [client([...answered, ...refused])] });
+  expect(measured.writes).toMatchObject({ answered: 2, failed: 2 });
+  expect(impact.join()).toContain("got an error (NOTREADONLY)");
+});
+
+test("a read that succeeds at its retry has waited, and has not failed", () => {
+  const clients = [{ ...client([{ at: 1500, op: "getData", path: "/" }]), library: true, retry: true }];
+  const { measured } = run([{ kind: "pause", host: "server1", lasts: 22_000 }], {
+    ...standalone,
+    clients,
+    calmAt: 30_000,
+  });
+  expect(measured.requests).toMatchObject({ total: 2, unanswered: 1 });
+  expect(measured.reads).toMatchObject({ answered: 1, failed: 0, waited: 1 });
+});
+
+test.each([
+  [
+    "a lock that another client holds",
+    [],
+    [1, 2].map(() => ({ plays: { recipe: "lock", times: 1, holds: 3000, from: 500 } })),
+  ],
+  [
+    "a step that is written after a later one",
+    [],
+    [client([9000, 500].map((at) => ({ at, op: "exists", path: "/" })))],
+  ],
+  [
+    "a client's slow clock",
+    [{ kind: "drift", host: "client1", permille: -100, lasts: 15_000 }],
+    [client([{ at: 9000, op: "exists", path: "/" }])],
+  ],
+])("no request waits because of %s", (_, faults, clients) => {
+  const { reads, writes } = run(faults, { clients }).measured;
+  expect(reads.answered).toBeGreaterThan(0);
+  expect(Math.max(reads.longestWait, writes.longestWait)).toBeLessThan(50);
+});
+
+test("steps that are overdue when a violation ends the run still wait", () => {
+  const faults = [{ when: { at: 1000 }, fault: { kind: "pause", host: "client1", lasts: 9000 } }];
+  const clients = [writer, client([{ at: 5500, op: "getData", path: "/none", expect: "OK" }])];
+  const { impact } = timelineOf(scenario({ config, calmAt: 20_000, clients, faults }));
+  expect(impact).toContain("1 of 1 write waited for 4 s, and 1 still had no result at the end.");
+});
+
+test("the page's strip has the impact's figures", () => {
+  const steps = [{ at: 500, op: "setData", path: "/", repeat: { times: 10, every: 400 } }];
+  const faults = [
+    { when: { at: 1000 }, fault: { kind: "partition", groups: [["client1"], ["servers"]], lasts: 3000 } },
+  ];
+  const given = unrolled(scenario({ calmAt: 5000, phases: ["service"], clients: [{ steps }], faults }));
+  const { writes, expiredSessions } = timelineOf(given).measured;
+  const rows = stripRowsOf(recordScenario(given, new Set()).recording.strip);
+  expect(rows.map(({ measure }) => measure(0, Infinity))).toEqual([
+    writes.answered,
+    writes.failed,
+    writes.longestWait,
+    expiredSessions.length,
+  ]);
+  expect(rows.map(({ measure }) => measure(3_900_000, 3_950_000))).toEqual([0, 0, writes.longestWait, 0]);
 });
