@@ -46,6 +46,7 @@ export interface Strip {
   readonly failed: readonly number[];
   /** When sessions expired. */
   readonly expired: readonly number[];
+  readonly outages: readonly (readonly [from: number, until: number])[];
   /** None lies within another. */
   readonly waits: readonly Wait[];
 }

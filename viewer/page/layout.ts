@@ -39,6 +39,7 @@ export interface Layout {
 export type Span = readonly [from: number, until: number];
 
 const ROOMY_LANES = 4;
+const STRIP_ROWS_PER_LANE = 3;
 /** Kinds below the main bar, top to bottom, with the most rows that each may take with few lanes and with many. */
 const TRACKS: readonly (readonly [Kind, number, number])[] = [
   ["event", 1, 1],
@@ -70,13 +71,15 @@ export function layOut(recording: Recording, hidden: readonly string[], linear: 
     row: -1,
     step: item.cause === "step" ? steps.indexOf(item) + 1 : 0,
   }));
+  const strip = stripRowsOf(recording.strip);
+  const isCrowded = lanes.length + Math.floor(strip.length / STRIP_ROWS_PER_LANE) > ROOMY_LANES;
   for (const [kind, most, crowded] of TRACKS) {
     const ends = lanes.map((): number[] => []);
     for (const shape of shapes) {
       if (shape.item.kind !== kind) continue;
       const rows = ends[shape.lane]!;
       const free = rows.findIndex((end) => end <= shape.from);
-      const row = free >= 0 ? free : Math.min(rows.length, (lanes.length > ROOMY_LANES ? crowded : most) - 1);
+      const row = free >= 0 ? free : Math.min(rows.length, (isCrowded ? crowded : most) - 1);
       rows[row] = Math.max(rows[row] ?? -Infinity, shape.until);
       shape.row = lanes[shape.lane]!.rows + row;
     }
@@ -94,7 +97,7 @@ export function layOut(recording: Recording, hidden: readonly string[], linear: 
   const opening = violation
     ? padded(first ? axis.position(first.at) : start, axis.position(violation.at), 0.26)
     : ownPart;
-  return { axis, strip: stripRowsOf(recording.strip), lanes, shapes, whole, opening };
+  return { axis, strip, lanes, shapes, whole, opening };
 }
 
 /** `after` is the margin on the right, where the labels of the last causes go. */

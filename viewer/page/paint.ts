@@ -349,6 +349,11 @@ export class Frame {
       const y = top + i * STRIP_ROW;
       const base = y + STRIP_ROW - 1;
       this.#rect("panel", 1, 0, y, this.#width, STRIP_ROW);
+      for (const [from, until] of this.#scene.recording.strip?.outages ?? []) {
+        const left = Math.max(GUTTER, this.#x(axis.position(from)));
+        const right = Math.min(this.#width, this.#x(axis.position(until)));
+        if (right > left) this.#rect("bad", 0.18, left, y, Math.max(2, right - left), STRIP_ROW);
+      }
       this.#rect("line", 1, 0, base, this.#width, 1);
       for (const [at, color] of marks) {
         const x = this.#x(axis.position(at));
@@ -373,7 +378,7 @@ export class Frame {
     const at = this.#timeAt(left);
     const end = this.#timeAt(left + COLUMN);
     const value = row.measure(at, end);
-    return value > 0 ? { kind: "event", lane: "", at, end, label: row.describe(value) } : undefined;
+    return value > 0 ? { kind: "event", lane: "", at, label: row.describe(value) } : undefined;
   }
 
   #ruler(top: number, marks: readonly [number, string, string][]): void {

@@ -185,7 +185,7 @@ export function RunView({ recording, address, update, toggleTheme, whatIf }: Pro
                   Drag to pan, scroll to zoom, click to select an instant. Arrows are messages; a cross marks one that
                   was not delivered. Shaded bands are faults. A zxid is written epoch:counter, in hexadecimal.
                   {layout.strip.length > 0 &&
-                    " The strip above the lanes shows when requests were answered or failed, the longest wait under way, and when sessions expired. Point at a bar for its figure."}
+                    " The strip above the lanes shows when requests were answered or failed, the longest wait under way, and when sessions expired. It is shaded red while no write could commit. Point at a bar for its figure."}
                 </p>
                 <ul>
                   {Object.entries(keys).map(([key, [text]]) => (

@@ -56,7 +56,7 @@ function waitRow(waits: readonly Wait[]): StripRow[] {
       tone: "warn",
       scale: Math.max(longest, WAIT_SCALE_MIN),
       measure,
-      describe: (wait) => `The longest wait under way lasts ${formatLength(wait)}`,
+      describe: (wait) => `The longest wait under way at this time takes ${formatLength(wait)} in all`,
     },
   ];
 }

@@ -5,12 +5,13 @@ import { hasFailed } from "../../sim/timeline/impact/outcomes.ts";
 import type { Strip, Wait } from "../recording.ts";
 
 /** The data of the strip that draws a run's impact. */
-export function stripOf({ expiredSessions }: Impact, outcomes: readonly Outcome[]): Strip {
+export function stripOf({ expiredSessions, outages }: Impact, outcomes: readonly Outcome[]): Strip {
   const byEnd = outcomes.toSorted((a, b) => a.ended - b.ended);
   return {
     answered: byEnd.filter(({ result }) => result === "answered").map(({ ended }) => ended),
     failed: byEnd.filter(hasFailed).map(({ ended }) => ended),
     expired: expiredSessions.map(({ at }) => Math.round(at * MICROS_PER_MILLI)),
+    outages: outages.map(({ at, lasted }) => [at * MICROS_PER_MILLI, (at + lasted) * MICROS_PER_MILLI]),
     waits: outermostWaits(outcomes),
   };
 }

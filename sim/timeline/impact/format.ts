@@ -36,7 +36,7 @@ function formatOutages(outages: Impact["outages"]): string[] {
     .map(
       ({ at, lasted, ended }) => `from ${instant(at, lasted)} to ${ended ? instant(at + lasted, lasted) : "the end"}`,
     );
-  const more = outages.length > LISTED_MAX ? [`in ${plural(outages.length - LISTED_MAX, "shorter period")}`] : [];
+  const more = outages.length > LISTED_MAX ? [`in ${plural(outages.length - LISTED_MAX, "other period")}`] : [];
   return [`No write could commit for ${total}, ${list([...periods, ...more])}.`];
 }
 
@@ -95,7 +95,7 @@ function formatWaits(outcomes: readonly Outcome[], kind: Outcome["kind"]): strin
   const median =
     shortest !== longest && lengths.length > 2 ? ` (median ${lengths[Math.floor(lengths.length / 2)]})` : "";
   const pending = waited.filter(({ result }) => result === "pending").length;
-  const open = pending > 0 ? `, and ${grouped(pending)} still had no result at the end` : "";
+  const open = pending > 0 ? `, and ${grouped(pending)} of them had no result at the end` : "";
   return [`${grouped(waited.length)} of ${plural(all.length, kind)} waited for ${range}${median}${open}.`];
 }
 

@@ -13,6 +13,7 @@ import { disconnectionsOf } from "./disconnections.ts";
 import { outagesOf } from "./outages.ts";
 import type { Outcome, Totals } from "./outcomes.ts";
 import { outcomesOf, totalsOf } from "./outcomes.ts";
+import { StalledWrites } from "./stalled-writes.ts";
 
 /** The field `impact` of `replay --json`. docs/reference/formats.md describes it. */
 export interface Impact {
@@ -52,7 +53,7 @@ export function impactOf(
   const unsent = outcomes.filter(({ result }) => result === "not sent").length;
   const impact: Impact = {
     until: toMillis(end),
-    outages: outagesOf(scenario, events, strikes, log.truth, writes, end)
+    outages: outagesOf(scenario, events, strikes, log.truth, new StalledWrites(writes, history.calls, strikes), end)
       .filter(({ from }) => from < end)
       .map(({ from, until }) => ({
         at: toMillis(from),

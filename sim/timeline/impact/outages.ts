@@ -1,6 +1,6 @@
 /**
  * Finds the periods in which no write could commit: either no leader had a quorum, or commits stalled until the leader
- * or a client gave up. A stall that ends with a commit and fails no write is only slow. No period contains a commit.
+ * or the clients gave up. Any other stall is only slow. No period contains a commit.
  */
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
@@ -8,8 +8,7 @@ import type { Strike } from "../../faults/fault-log.ts";
 import type { Fault } from "../../faults/table.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Disks, RunEvent, TxnStep } from "../event-log.ts";
-import type { Outcome } from "./outcomes.ts";
-import { hasFailed } from "./outcomes.ts";
+import type { StalledWrites } from "./stalled-writes.ts";
 import type { QuorumState } from "./write-quorum.ts";
 import { stallLimitOf, WriteQuorum } from "./write-quorum.ts";
 
@@ -25,11 +24,11 @@ export function outagesOf(
   events: readonly RunEvent[],
   strikes: readonly Strike[],
   disks: Disks,
-  writes: readonly Outcome[],
+  writes: StalledWrites,
   end: Micros,
 ): Period[] {
   const quorum = new WriteQuorum(scenario, disks);
-  const outages = new Outages(scenario, quorum, writes.filter(hasFailed));
+  const outages = new Outages(scenario, quorum, writes);
   const changes = strikes
     .filter(({ at, until }) => until > at)
     .flatMap(({ at, until, fault }) => [
@@ -57,14 +56,14 @@ class Outages {
   /** How many faults make a standalone server discard the txns that it cannot log. */
   #obstacles = 0;
   #committedAt: Micros = -1;
-  readonly #failedWrites: readonly Outcome[];
+  readonly #writes: StalledWrites;
   /** Since when no quorum has been present, and the worst state in that time. */
   #withoutQuorum: { readonly since: Micros; worst: QuorumState } | undefined = { since: 0, worst: "absent" };
   /** The leader's newest uncommitted txn, and since when it has had one and has committed none. */
   #waiting: { readonly zxid: number; readonly since: Micros } | undefined;
 
-  constructor(scenario: Scenario, quorum: WriteQuorum, failedWrites: readonly Outcome[]) {
-    this.#failedWrites = failedWrites;
+  constructor(scenario: Scenario, quorum: WriteQuorum, writes: StalledWrites) {
+    this.#writes = writes;
     this.#quorum = quorum;
     this.#stallLimit = stallLimitOf(scenario) * MICROS_PER_MILLI;
     this.#isStandalone = scenario.standalone === true;
@@ -102,28 +101,26 @@ class Outages {
 
   finish(end: Micros): Period[] {
     if (this.#withoutQuorum !== undefined) this.#add(this.#withoutQuorum.since, Infinity);
-    if (this.#waiting !== undefined && this.#failsWrite(this.#waiting.since, end))
+    if (this.#waiting !== undefined && this.#failsWrites(this.#waiting.since, end))
       this.#add(this.#waiting.since, Infinity);
     return this.#periods;
   }
 
   #onCommit(at: Micros, zxid: number): void {
     const waiting = this.#waiting;
-    if (waiting !== undefined && this.#failsWrite(waiting.since, at)) this.#add(waiting.since, at);
+    if (waiting !== undefined && this.#failsWrites(waiting.since, at)) this.#add(waiting.since, at);
     this.#waiting = waiting !== undefined && waiting.zxid > zxid ? { zxid: waiting.zxid, since: at } : undefined;
     if (this.#withoutQuorum !== undefined) {
       // ACKs that were on their way can still commit a txn. A delayed quorum that commits is only slow.
       const { since, worst } = this.#withoutQuorum;
-      if (worst === "absent" ? this.#isStall(since, at) : this.#failsWrite(since, at)) this.#add(since, at);
+      if (worst === "absent" ? this.#isStall(since, at) : this.#failsWrites(since, at)) this.#add(since, at);
       this.#withoutQuorum = { since: at, worst: this.#quorum.state };
     }
     this.#committedAt = at;
   }
 
-  /** A client's write failed in this period, after it had waited through a stall. */
-  #failsWrite(from: Micros, until: Micros): boolean {
-    if (!this.#isStall(from, until)) return false;
-    return this.#failedWrites.some(({ due, ended }) => ended <= until && this.#isStall(Math.max(from, due), ended));
+  #failsWrites(from: Micros, until: Micros): boolean {
+    return this.#writes.haveFailed(from, until, this.#stallLimit);
   }
 
   /** The leader will not commit the txns that wait. */

@@ -137,6 +137,16 @@ test.each([{}, standalone, { ...standalone, config: { tickTime: 100, maxSessionT
   },
 );
 
+const steadyWriter = client([{ at: 1500, op: "setData", path: "/", repeat: { times: 8, every: 500 } }]);
+test.each([
+  ["a client with a short timeout", [], [steadyWriter, { ...steadyWriter, library: true, requestTimeout: 1000 }]],
+  ["a client's own crash", [{ when: { at: 2200 }, fault: { kind: "crash", host: "client1", down: 100 } }], [writer]],
+])("slow writes do not become an outage through %s", (_, faults, clients) => {
+  const { measured } = run([], { clients, faults: [{ when: { at: 1000 }, fault: slowDisks(1500) }, ...faults] });
+  expect(measured.writes.failed).toBeGreaterThan(0);
+  expect(measured.outages).toEqual([]);
+});
+
 test.each([false, true])("a request waits from the time that it falls due (library: %s)", (library) => {
   const steps = [...writer.steps, { at: 3000, op: "getData", path: "/a" }];
   const clients = [{ ...client(steps), library, pipeline: 1 }];
@@ -194,7 +204,7 @@ test("steps that are overdue when a violation ends the run still wait", () => {
   const faults = [{ when: { at: 1000 }, fault: { kind: "pause", host: "client1", lasts: 9000 } }];
   const clients = [writer, client([{ at: 5500, op: "getData", path: "/none", expect: "OK" }])];
   const { impact } = timelineOf(scenario({ config, calmAt: 20_000, clients, faults }));
-  expect(impact).toContain("1 of 1 write waited for 4 s, and 1 still had no result at the end.");
+  expect(impact).toContain("1 of 1 write waited for 4 s, and 1 of them had no result at the end.");
 });
 
 test("the page's strip has the impact's figures", () => {
