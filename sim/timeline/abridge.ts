@@ -8,6 +8,7 @@
 import type { Micros } from "../base/time.ts";
 import type { Topic, TopicLine as Line } from "./interval.ts";
 import type { ServerStates } from "./server-states.ts";
+import { covering } from "./span.ts";
 import { plural } from "../base/text.ts";
 
 const LINES_MAX = 40;
@@ -115,8 +116,10 @@ function withoutRepetitions(lines: readonly Line[]): Line[] {
   for (let at = 0; at < lines.length;) {
     const [period, times] = repetitionAt(lines, at);
     shown.push(...lines.slice(at, at + period));
+    const { until } = covering(lines.slice(at, at + period * times));
     at += period * times;
-    if (times > 1) shown.push({ at: lines[at - 1]!.at, text: `(repeated ${times - 1} more times)`, weight: "turn" });
+    if (times > 1)
+      shown.push({ at: lines[at - 1]!.at, until, text: `(repeated ${times - 1} more times)`, weight: "turn" });
   }
   return shown;
 }

@@ -9,13 +9,16 @@ import type { FaultEvent, RunEvent, TxnStep } from "./event-log.ts";
 import { ERROR_EXITS, formatFaultEvent } from "./event-log.ts";
 import type { Operations } from "./operations.ts";
 import type { About, Line, Listing, TopicLine, Weight } from "./interval.ts";
-import { Interval, TOGETHER } from "./interval.ts";
+import { Interval } from "./interval.ts";
+import { TOGETHER } from "./span.ts";
 import { byName, list, plural } from "../base/text.ts";
 import type { RoleName, SyncMode } from "../../core/actor.ts";
 import { DefaultMap } from "../base/default-map.ts";
 
 interface Sync {
   readonly at: Micros;
+  /** When it received the last txn up to `zxid`. */
+  until: Micros;
   readonly how: SyncMode;
   readonly zxid: number;
   /** The last zxid that it reported, formatted. */
@@ -65,6 +68,8 @@ export class TimelineBuilder {
   /** Hosts whose exit was already printed as a fault. */
   readonly #killed: Set<string> = new Set();
   readonly #configurations: Set<number> = new Set();
+  /** By epoch. */
+  readonly #leaders: Map<number, string> = new Map();
   readonly #listedMax: number;
   readonly #isStandalone: boolean;
   #interval: Interval;
@@ -130,7 +135,7 @@ export class TimelineBuilder {
       case "activated":
         return this.#onActivated(at, event.host, event.zxid);
       case "role":
-        return event.epoch > 0 ? this.#onServing(at, event.host, event.role) : undefined;
+        return event.epoch > 0 ? this.#onServing(at, event.host, event.role, event.epoch) : undefined;
       default:
         return this.#onStep(event, this.#servers.of(event.host));
     }
@@ -185,7 +190,7 @@ export class TimelineBuilder {
       server.elected = { at, leader: event.leader };
     } else if (event.kind === "synced") {
       const { how, zxid, reported = formatZxid(server.last) } = event;
-      server.sync = { at, how, zxid, reported, gained: [] };
+      server.sync = { at, until: at, how, zxid, reported, gained: [] };
       if (how !== "diff") server.last = zxid;
     }
     if (event.kind !== "txn") return;
@@ -194,6 +199,7 @@ export class TimelineBuilder {
       server.pending.push(zxid);
       server.last = zxid;
       server.sync?.gained.push(zxid);
+      if (server.sync !== undefined && zxid <= server.sync.zxid) server.sync.until = at;
     } else if (step === "durable") {
       for (const one of server.pending) if (one <= zxid) this.#onTxn(at, host, step, one);
       server.pending = server.pending.filter((one) => one > zxid);
@@ -203,14 +209,16 @@ export class TimelineBuilder {
   #onTxn(at: Micros, host: string, name: TxnStep, zxid: number): void {
     const operation = this.#operations.ofZxid(zxid, { host, at });
     if (operation === undefined) return;
-    const part = this.#interval.part(at, operation);
+    const interval = this.#interval;
     // A standalone server reports neither proposals nor commits, and an expiry has no request that would show it.
-    if (this.#isStandalone && operation.ends !== "") part.proposedBy = part.committedBy = host;
-    else if (name === "proposed") part.proposedBy = host;
-    else if (name === "durable") part.durable.push(host);
-    else if (name === "acknowledged") part.acknowledged.push(host);
+    if (this.#isStandalone && operation.ends !== "") {
+      const part = interval.part(at, operation);
+      part.proposedBy = part.committedBy = host;
+    } else if (name === "proposed") interval.part(at, operation).proposedBy = host;
+    else if (name === "durable" || name === "acknowledged") interval.copied(operation, { at, host, step: name });
     // Followers only repeat the leader's commit.
-    else if (name === "committed" && this.#servers.of(host).leader === host) part.committedBy = host;
+    else if (name === "committed" && this.#servers.of(host).leader === host)
+      interval.part(at, operation).committedBy = host;
   }
 
   #onActivated(at: Micros, host: string, version: number): void {
@@ -227,21 +235,24 @@ export class TimelineBuilder {
 
   #onEstablished(at: Micros, leader: string, epoch: number, tip: number): void {
     this.#servers.of(leader).leader = leader;
+    this.#leaders.set(epoch, leader);
     for (const server of this.#servers.values()) if (server.elected?.leader === leader) server.elected = undefined;
     this.#close();
     this.#newEpoch = { at, leader, epoch, tip, followers: [], more: [] };
   }
 
-  #onServing(at: Micros, host: string, role: RoleName): void {
+  #onServing(at: Micros, host: string, role: RoleName, epoch: number): void {
     if (role === "leading" || role === "readonly") return;
     const server = this.#servers.of(host);
     const first = formatSynced(server.sync);
-    server.leader = server.elected?.leader ?? this.#newEpoch?.leader ?? server.chosen;
+    // Apache's servers report no elections.
+    server.leader = server.elected?.leader ?? this.#leaders.get(epoch) ?? server.chosen;
     server.elected = undefined;
     server.sync = undefined;
     const verb = role === "observing" ? "observes" : "follows";
     if (this.#newEpoch !== undefined && at - this.#newEpoch.at > TOGETHER) this.#addNewEpoch();
-    if (this.#newEpoch === undefined) return this.#interval.add(at, `${host} ${verb} ${server.leader}${first}`);
+    const leader = server.leader || `the leader of epoch ${epoch}`;
+    if (this.#newEpoch?.leader !== leader) return this.#interval.add(at, `${host} ${verb} ${leader}${first}`);
     if (first === "" && verb === "follows") this.#newEpoch.followers.push(host);
     else this.#newEpoch.more.push(`${host} ${verb}${first}`);
   }
@@ -278,7 +289,8 @@ export class TimelineBuilder {
         when = Math.max(when, elected.at);
         voters.set(elected.leader, [...(voters.get(elected.leader) ?? []), host]);
       }
-      if (sync !== undefined) this.#interval.add(sync.at, `${host} ${formatSyncing(sync)}`);
+      if (sync !== undefined)
+        this.#interval.add(sync.at, `${host} ${formatSyncing(sync)}`, "turn", { until: sync.until });
       server.elected = undefined;
       server.sync = undefined;
     }

@@ -3,7 +3,7 @@ import { DefaultMap } from "../base/default-map.ts";
 import { plural } from "../base/text.ts";
 import type { Micros } from "../base/time.ts";
 import type { Topic, TopicLine } from "./interval.ts";
-import { TOGETHER } from "./interval.ts";
+import { covering } from "./span.ts";
 
 /** After a longer pause, an event begins a new group. */
 const PAUSE_MAX: Micros = 10_000_000;
@@ -50,9 +50,8 @@ function replacementsOf(group: readonly TopicLine[]): [TopicLine, TopicLine[]][]
   const rule = FOLDS[first.topic!];
   const { size } = new Set(group.flatMap(({ clients = [] }) => clients));
   if (rule === undefined || size < rule.clientsMin) return [];
-  const until = group.at(-1)!.at;
   const text = rule.format(plural(size, "client"), group.length);
-  const folded = { ...first, text, ...(until - first.at > TOGETHER && { until }) };
+  const folded = { ...first, text, ...covering(group) };
   return group.map((line) => [line, line === first ? [folded] : []]);
 }
 

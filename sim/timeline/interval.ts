@@ -13,6 +13,8 @@ import { answerOf } from "./operations.ts";
 import { errorOf } from "../workload/history.ts";
 import { byName, grouped, list, plural } from "../base/text.ts";
 import { DefaultMap } from "../base/default-map.ts";
+import type { Span } from "./span.ts";
+import { covering, endOf, TOGETHER } from "./span.ts";
 
 /** What a shortened timeline keeps: `key` always, `turn` (a milestone) if there is room, `minor` last. */
 export type Weight = "key" | "turn" | "minor";
@@ -41,6 +43,7 @@ export interface About {
   readonly topic?: Topic | undefined;
   readonly clients?: readonly string[];
 }
+/** Its `until` is exact. The finished timeline drops one that is close to `at`. */
 export type TopicLine = Line & About;
 
 /** The order of lines at one instant: what a client receives causes what it then logs and sends. */
@@ -48,9 +51,6 @@ const RANK = { received: 0, other: 1, sent: 2 } as const;
 interface RankedLine extends TopicLine {
   readonly rank: number;
 }
-
-/** Events that are at most this far apart may share a line and its time. */
-export const TOGETHER: Micros = 50_000;
 
 /** Which operations are listed where there are too many to list all. */
 export interface Listing {
@@ -68,12 +68,20 @@ export interface Listing {
 interface Part {
   readonly operation: Operation;
   readonly at: Micros;
+  /** The time of its request, proposal, commit or reply, whichever is last. */
+  until: Micros;
   asked: boolean;
   proposedBy: string;
-  readonly durable: string[];
-  readonly acknowledged: string[];
+  readonly copies: Copy[];
   committedBy: string;
   answered: boolean;
+}
+
+/** A server has a txn on disk, or acknowledges it. */
+interface Copy {
+  readonly at: Micros;
+  readonly host: string;
+  readonly step: "durable" | "acknowledged";
 }
 
 const PLACES_MAX = 2;
@@ -89,16 +97,23 @@ export class Interval {
     this.#listedMax = listedMax;
   }
 
-  add(at: Micros, text: string, weight: Weight = "turn", about: About = {}): void {
+  add(at: Micros, text: string, weight: Weight = "turn", about: About & Pick<Span, "until"> = {}): void {
     this.#lines.push({ at, text, weight, rank: RANK.other, ...about });
   }
 
-  /** The operation's part in this interval, created on first use. */
+  /** The operation's part in this interval, which lasts until `at` from now on. */
   part(at: Micros, operation: Operation): Part {
+    const part = this.#partOf(at, operation);
+    part.until = at;
+    return part;
+  }
+  copied(operation: Operation, copy: Copy): void {
+    this.#partOf(copy.at, operation).copies.push(copy);
+  }
+  #partOf(at: Micros, operation: Operation): Part {
     let part = this.#parts.get(operation);
     if (part === undefined) {
-      const none = { asked: false, proposedBy: "", committedBy: "", answered: false };
-      part = { operation, at, ...none, durable: [], acknowledged: [] };
+      part = newPart(at, operation);
       this.#parts.set(operation, part);
     }
     return part;
@@ -106,8 +121,10 @@ export class Interval {
   connected({ began: at, client, server }: Connection, isResumed: boolean): void {
     const none = (): Arrivals["began"] => new DefaultMap(() => new Set());
     if (at - (this.#arrivals.at(-1)?.at ?? -Infinity) > TOGETHER)
-      this.#arrivals.push({ at, began: none(), resumed: none() });
-    this.#arrivals.at(-1)![isResumed ? "resumed" : "began"].of(server).add(client);
+      this.#arrivals.push({ at, until: at, began: none(), resumed: none() });
+    const arrivals = this.#arrivals.at(-1)!;
+    arrivals.until = at;
+    arrivals[isResumed ? "resumed" : "began"].of(server).add(client);
   }
   watchFired({ client }: Connection, { at, type, path }: ReceivedEvent): void {
     const text = `${client} receives ${eventName(type)} ${path}`;
@@ -115,7 +132,9 @@ export class Interval {
   }
 
   lines({ isKey, isStep, isUnanswered }: Listing): TopicLine[] {
-    const parts = [...this.#parts.values()].filter((part) => isKey(part.operation) || !isRoutine(part));
+    const parts = [...this.#parts.values()]
+      .flatMap(splitLateCopies)
+      .filter((part) => isKey(part.operation) || !isRoutine(part));
     const keys = parts.filter(({ operation }) => isKey(operation));
     const others = parts.filter(({ operation }) => !isKey(operation));
     const shown = this.#listedMax === Infinity ? others.map((part) => lineOf(part)) : collapsedLines(others);
@@ -139,14 +158,32 @@ export class Interval {
   }
 }
 
+function newPart(at: Micros, operation: Operation): Part {
+  return { operation, at, until: at, asked: false, proposedBy: "", copies: [], committedBy: "", answered: false };
+}
+
+/** Copies that come after the rest of a part get a part of their own, so that a quick write does not look slow. */
+function splitLateCopies(part: Part): Part[] {
+  const end = Math.max(part.until, part.at + TOGETHER);
+  const late = part.copies.filter(({ at }) => at > end);
+  const [first] = late;
+  const isDecided = part.committedBy !== "" || part.answered;
+  if (first === undefined || !isDecided) return [part];
+  return [
+    { ...part, copies: part.copies.filter(({ at }) => at <= end) },
+    { ...newPart(first.at, part.operation), copies: late },
+  ];
+}
+
 /** Connections that began at about the same time, as the clients of each server. */
 interface Arrivals extends Record<"began" | "resumed", DefaultMap<string, Set<string>>> {
   readonly at: Micros;
+  until: Micros;
 }
 
-function lineOfArrivals({ at, began, resumed }: Arrivals): RankedLine {
+function lineOfArrivals({ at, until, began, resumed }: Arrivals): RankedLine {
   const text = [formatArrivals(began, CONNECT), formatArrivals(resumed, RECONNECT)].filter(Boolean).join("; ");
-  const line = { at, text, weight: "minor", rank: RANK.received } as const;
+  const line = { at, until, text, weight: "minor", rank: RANK.received } as const;
   const clients = [...began.values(), ...resumed.values()].flatMap((names) => [...names]);
   return { ...line, clients, topic: began.size > 0 ? "connect" : "reconnect" };
 }
@@ -154,7 +191,7 @@ function lineOfArrivals({ at, began, resumed }: Arrivals): RankedLine {
 function lineOfUnanswered(parts: readonly Part[]): RankedLine[] {
   if (parts.length === 0) return [];
   const text = `${plural(parts.length, "request")} ${parts.length === 1 ? "gets" : "get"} no reply`;
-  return [{ ...spanning(parts[0]!.at, parts.at(-1)!.at, text, "minor", RANK.sent), topic: "unanswered" }];
+  return [{ at: parts[0]!.at, until: parts.at(-1)!.at, text, weight: "minor", rank: RANK.sent, topic: "unanswered" }];
 }
 
 function isExpiry({ operation, committedBy }: Part): boolean {
@@ -199,15 +236,11 @@ function count(parts: readonly Part[], events: readonly Line[]): RankedLine[] {
     ...(requests.length > 0 ? [`make ${list(requests)}`] : []),
     ...(received.length > 0 ? [`receive ${list(received)}`] : []),
   ];
-  const times = [...calls, ...replies, ...events].map((each) => each.at);
-  const last = times.reduce((a, b) => Math.max(a, b), 0);
-  const first = least(times);
-  const rank = [...replies, ...events].some(({ at }) => at === first) ? RANK.received : RANK.sent;
-  return clauses.length === 0 ? [] : [spanning(first, last, `clients ${clauses.join(", and ")}`, "minor", rank)];
-}
-
-function spanning(at: Micros, until: Micros, text: string, weight: Weight, rank: number): RankedLine {
-  return { at, text, weight, rank, ...(until - at > TOGETHER && { until }) };
+  if (clauses.length === 0) return [];
+  const receipts = [...replies.map((part) => ({ at: endOf(part) })), ...events];
+  const time = covering([...calls.map(({ at }) => ({ at })), ...receipts]);
+  const rank = receipts.some(({ at }) => at === time.at) ? RANK.received : RANK.sent;
+  return [{ ...time, text: `clients ${clauses.join(", and ")}`, weight: "minor", rank }];
 }
 
 /** `Math.min(...values)` would overflow the stack on a long run. */
@@ -233,7 +266,8 @@ function collapsedLines(parts: readonly Part[]): RankedLine[] {
     const [first = part, ...more] = failures.get(failure) ?? [];
     if (part !== first) return [];
     if (more.length === 0) return lineOf(part);
-    return spanning(part.at, more.at(-1)!.at, `${failure}, ${more.length + 1} times`, "minor", RANK.sent);
+    const text = `${failure}, ${more.length + 1} times`;
+    return { ...covering([part, ...more]), text, weight: "minor", rank: RANK.sent };
   });
 }
 
@@ -243,9 +277,13 @@ function failureOf({ operation: { call, what }, asked, answered }: Part): string
 }
 
 function lineOf(part: Part, weight: Weight = "minor"): RankedLine {
-  const until = part.answered ? part.operation.call!.answered : part.at;
-  const isReply = part.answered && !part.asked && until === part.at;
-  const line = spanning(part.at, until, format(part), weight, isReply ? RANK.received : RANK.sent);
+  const isReply = part.answered && !part.asked && part.until === part.at;
+  const line = {
+    ...covering([part, ...part.copies]),
+    text: format(part),
+    weight,
+    rank: isReply ? RANK.received : RANK.sent,
+  };
   return isExpiry(part) ? { ...line, topic: "expiry", clients: [part.operation.ends] } : line;
 }
 
@@ -262,7 +300,7 @@ function format(part: Part): string {
   return clauses.join("; ");
 }
 
-function protocol({ operation, asked, proposedBy, durable, acknowledged, committedBy }: Part): string[] {
+function protocol({ operation, asked, proposedBy, copies, committedBy }: Part): string[] {
   const zxid = formatZxid(operation.zxid);
   let it = `${zxid} (${operation.what})`;
   const clauses: string[] = [];
@@ -272,9 +310,10 @@ function protocol({ operation, asked, proposedBy, durable, acknowledged, committ
   };
   if (asked) it = "it";
   if (proposedBy !== "") add((one) => `${proposedBy} proposes ${one}${asked ? ` as ${zxid}` : ""}`);
-  const disks = [...durable].sort(byName);
+  const hostsOf = (step: Copy["step"]): string[] => copies.filter((one) => one.step === step).map(({ host }) => host);
+  const disks = hostsOf("durable").sort(byName);
   if (disks.length > 0) add((one) => `${list(disks)} ${disks.length === 1 ? "has" : "have"} ${one} on disk`);
-  const early = acknowledged.filter((server) => !durable.includes(server));
+  const early = hostsOf("acknowledged").filter((server) => !disks.includes(server));
   if (early.length > 0) add((one) => `${list(early)} acknowledge${early.length === 1 ? "s" : ""} ${one}`);
   const failed = operation.error === undefined ? "" : ` as a failure (${operation.error})`;
   if (committedBy !== "") add((one) => `${committedBy} commits ${one}${failed}`);

@@ -41,8 +41,13 @@ export class ServerStates {
     if (!("zxid" in event)) return;
     const [name, { zxid }] = [event.kind === "txn" ? event.step : event.kind, event];
     if (name === "logged" || name === "recovered") server.last = Math.max(0, zxid);
-    else if (name === "synced") server.last = zxid;
-    else if (name === "committed") server.committed = zxid;
+    // The txns of a DIFF are still to come.
+    else if (event.kind === "synced" && event.how !== "diff") server.last = zxid;
+    else if (name === "committed") {
+      server.committed = zxid;
+      // An observer may keep no log.
+      server.last = Math.max(server.last, zxid);
+    }
     if (name === "recovered") server.committed = 0;
     if (this.#standalone && (name === "recovered" || name === "durable"))
       Object.assign(server, { is: "standalone", committed: zxid });

@@ -17,6 +17,7 @@ import { formatPlantedBugs } from "./planted-bugs.ts";
 import { Operations } from "./operations.ts";
 import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
+import { TOGETHER } from "./span.ts";
 import { TimelineBuilder } from "./builder.ts";
 import { firstFew, formatClientsView, formatPassed } from "./passed.ts";
 import { formatVerdict, NamedOperations } from "./violation.ts";
@@ -153,8 +154,8 @@ export function buildTimeline(
   };
 }
 
-function publicFieldsOf({ at, text, weight, until }: Line): Line {
-  return { at, text, weight, ...(until !== undefined && { until }) };
+function publicFieldsOf({ at, text, weight, until = at }: Line): Line {
+  return { at, text, weight, ...(until - at > TOGETHER && { until }) };
 }
 
 /** Adds a line for a violated invariant, after the others of its millisecond. A user's own property gets none. */
