@@ -523,13 +523,14 @@ export class Learner implements Role {
     const factor = this.#host.state.bugs.silencePutUpWith ? 10 : 1;
     this.#link.silenceMax = factor * this.#host.ensemble.syncLimit * this.#host.config.tickTime;
     this.#phase = "adopting";
+    this.#log.adopt(cx);
     // The history goes first. After a crash in between, a server with the new epoch and the old history could win an
     // election, and truncate committed txns (ZOOKEEPER-4643).
     this.storeHistory(cx, (then) => this.storeEpoch(then, (later) => this.#onAdopted(later)));
   }
 
   protected storeHistory(cx: Context, then: (cx: Context) => void): void {
-    this.#log.adopt(cx, then);
+    this.#log.whenDurable(cx, then);
   }
   protected storeEpoch(cx: Context, then: (cx: Context) => void): void {
     adoptEpoch(cx, this.#host, this.#epoch, then);

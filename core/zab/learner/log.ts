@@ -218,14 +218,18 @@ export class LearnerLog implements LogSink {
   }
 
   /**
-   * For NEWLEADER: calls `then` once all txns received so far are durable. The leader has now committed every txn that
-   * its snapshot reflected, so the tree is no longer fuzzy.
+   * For NEWLEADER, whose ACK covers all txns received so far. The leader has now committed every txn that its snapshot
+   * reflected, so the tree is no longer fuzzy.
    */
-  adopt(cx: Context, then: (cx: Context) => void): void {
+  adopt(cx: Context): void {
     invariant(this.#adopted === undefined, "a learner gets NEWLEADER once");
     this.#appendHeld(cx);
     this.#adopted = this.#last;
     this.#isFuzzy = false;
+  }
+
+  /** Calls `then` once the adopted history is durable. */
+  whenDurable(cx: Context, then: (cx: Context) => void): void {
     if (this.#bugs.newleaderAckBeforeLog) return then(cx);
     this.#onSettled = then;
     const barrier = Request.internal(OpCode.sync, cx.now);
