@@ -50,6 +50,11 @@ export function isSameFile(first: string, second: string): boolean {
   return destinationOf(first) === destinationOf(second);
 }
 
+/** Whether a second write would not replace the first, as with a pipe, a terminal or a redirected descriptor. */
+export function isStream(file: string): boolean {
+  return statOf(file)?.isFile() === false || redirectedStream(file) !== undefined;
+}
+
 /** The descriptor behind a name such as /dev/stdout, if it is a regular file. Opening it again would truncate a log. */
 export function redirectedStream(file: string): number | undefined {
   if (statOf(file)?.isFile() !== true) return undefined;

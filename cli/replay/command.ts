@@ -40,7 +40,7 @@ import { EXIT_CODES, hintsOn, resultOf } from "./result.ts";
 import { isSuite, replaySuite } from "./suite.ts";
 import type { Terminal } from "./terminal.ts";
 import { TERMINAL } from "./terminal.ts";
-import { checkOutputs, writeOutput } from "../options/output.ts";
+import { checkOutputs, isStream, writeOutput } from "../options/output.ts";
 import { save, saveBeforeRun } from "./save.ts";
 import { historyAs } from "./history.ts";
 import { outputsOf } from "./outputs.ts";
@@ -99,7 +99,9 @@ async function replayOne(what: string, options: ReplayOptions, terminal: Termina
   const scenario = unrolled(options.strict ? { ...source.scenario, strict: true } : source.scenario);
   requireHosts(scenario, hosts);
   rejectUnusedOptions(options, hosts);
-  if (options.save !== undefined) saveBeforeRun(options.save, scenario, terminal.print);
+  // A stream takes one document, and only a simulation saves another after its run.
+  if (options.save !== undefined && (options.real === true || !isStream(options.save)))
+    saveBeforeRun(options.save, scenario, terminal.print);
   if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
     terminal.print("The recorded planted bug is left out: real servers have none.");
   if (options.real === true) return await replayOnRealServers(scenario, hosts, findScenario(what), options, terminal);

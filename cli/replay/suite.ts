@@ -8,7 +8,7 @@ import type { ReplayOptions } from "./options.ts";
 import type { Result } from "./result.ts";
 import { EXIT_CODES } from "./result.ts";
 import type { Terminal } from "./terminal.ts";
-import { checkOutputs, writeOutput } from "../options/output.ts";
+import { checkOutputs, isStream, writeOutput } from "../options/output.ts";
 import { outputsOf } from "./outputs.ts";
 import { printable } from "../../core/base/printable.ts";
 import { escapeViolation } from "../../sim/timeline/escape.ts";
@@ -44,7 +44,8 @@ export async function replaySuite(
   if (single !== undefined) throw new UsageError(`--${single} is for one scenario, without --json and --junit`);
   checkOutputs(outputsOf(options));
   // This also keeps the report of an earlier run from standing for a run that does not finish.
-  if (junit !== undefined) writeJunit(junit, "");
+  // The reader of a named pipe would take it for the whole report.
+  if (junit !== undefined && !isStream(junit)) writeJunit(junit, "");
   const sources = new Set(given.flatMap((what) => (isFolder(what) ? scenarioFilesIn(what, terminal.complain) : what)));
   const showsOutput = SHOWS_OUTPUT.some((name) => options[name] !== undefined);
   const entries: Entry[] = [];

@@ -1,13 +1,15 @@
 /** No command replaces a user's file, and each replaces its own earlier output. */
+import { execFile, execFileSync } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
+import { promisify } from "node:util";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { testWith } from "../support/features.ts";
 import { directoryForFile } from "../support/file-directory.ts";
 import { runVivarium } from "../support/launch.ts";
-import { ROOT } from "../support/project.ts";
+import { COMMAND, ROOT } from "../support/project.ts";
 import { OUTPUTS } from "./outputs.ts";
 
 const MINE = JSON.stringify({ phases: [], clients: [{ steps: [{ at: 300, op: "create", path: "/a" }] }] });
@@ -79,6 +81,30 @@ testWith("a POSIX shell")("replay writes to /dev/null, and appends to a log behi
   fs.closeSync(log);
   expect(status).toBe(0);
   expect(read("log")).toMatch(/^earlier\n\{"model":"zookeeper".*\nPassed\.\n$/s);
+});
+
+testWith("a POSIX shell").each([
+  ["replay a.json --save", /^\{$/gm],
+  ["replay a.json --history", /^\{"model"/gm],
+  ["replay a.json --html", /^<!doctype html>$/gm],
+  ["replay a.json --junit", /^<testsuites>/gm],
+  ["check history.json --html", /^<!doctype html>$/gm],
+])("`%s` writes one document to a named pipe", async (line, head) => {
+  write("history.json", JSON.stringify([{ process: "a", called: 0, returned: 1, input: { f: "read" }, output: null }]));
+  execFileSync("mkfifo", [at("pipe")]);
+  const start = (program, ...args) => promisify(execFile)(program, args, { cwd, timeout: 60_000, maxBuffer: Infinity });
+  const [reader] = await Promise.all([
+    start("cat", "pipe"),
+    start(process.execPath, COMMAND, ...line.split(" "), "pipe"),
+  ]);
+  expect(reader.stdout.match(head)).toHaveLength(1);
+});
+
+testWith("a POSIX shell")("replay --save writes one document, with its failure, to a redirected descriptor", () => {
+  const saved = fs.openSync(at("saved"), "w");
+  run("replay a.json --mutant commit-without-quorum --save /dev/fd/3", { stdio: ["ignore", "pipe", "pipe", saved] });
+  fs.closeSync(saved);
+  expect(JSON.parse(read("saved")).failure.violation).toMatchObject({ invariant: "Q1" });
 });
 
 const copiesOf = (line) => Array.from(run(line).stdout.matchAll(/ is kept in (\S+)/g), ([, copy]) => read(copy));
