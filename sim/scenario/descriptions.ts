@@ -182,8 +182,8 @@ const CLIENT: Keys<keyof ClientPlan> = {
     "such as an expiry, let a client read the node before and after it.",
   ],
   readOnly: [
-    "The client accepts a read-only server, which needs `config.readOnlyModeEnabled`. The steps of a library client",
-    "wait for a server with a quorum.",
+    "The client accepts a read-only server, which needs `config.readOnlyModeEnabled`. Its steps, even reads, wait",
+    "for a server with a quorum, with or without `library`.",
   ],
   dialect: [
     "By default a client speaks the wire protocol itself, as Java's client does. Its `dialect` changes that, in",

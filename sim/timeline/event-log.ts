@@ -62,7 +62,7 @@ export function formatFaultEvent({ fault, scheduled }: FaultEvent): string {
 }
 
 export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits"> &
-  Partial<Pick<ClientHistory, "unsent" | "misbehaviours" | "timeouts">>;
+  Partial<Pick<ClientHistory, "unsent" | "misbehaviours" | "timeouts" | "disconnects">>;
 /** The txns that are, or were, on the servers' disks. */
 export type Disks = Pick<DiskTruth, "payloads" | "holds"> & Partial<Pick<DiskTruth, "conflicts">>;
 

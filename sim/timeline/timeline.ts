@@ -26,6 +26,8 @@ import type { Call } from "../workload/history.ts";
 import type { Act } from "../workload/steps.ts";
 import { isConformance } from "../scenario/probe-names.ts";
 import type { ProbeStart } from "../run/probe-runner.ts";
+import { EXPECTED_RESULT } from "../workload/expect.ts";
+import { formatReadOnlyWaits } from "./read-only-waits.ts";
 import { escapeLine } from "../../core/base/printable.ts";
 
 /** Options of {@link timelineOf}. */
@@ -133,6 +135,9 @@ export function buildTimeline(
   const { lines, faults } = foldFaults(all, builder.faultLines);
   const outcome = (violation ?? skipped) === undefined ? "passed" : "failed";
   const shown = full ? all : abridge(fold(lines, faults), faults, standingsAt, outcome);
+  const hasNotes = violation === undefined || violation.invariant === EXPECTED_RESULT;
+  const endedAt = (violation?.at ?? Infinity) * MICROS_PER_MILLI;
+  const waits = hasNotes ? formatReadOnlyWaits(scenario, log.history, endedAt) : [];
   return {
     opening: formatOpening(scenario, struck, mutants),
     lines: withViolation(shown.map(publicFieldsOf), violation),
@@ -148,8 +153,13 @@ export function buildTimeline(
             ...formatProbes(scenario, conformance),
             ...formatMissed(missed),
             ...formatUnsent(steps, log),
+            ...waits,
           ]
-        : [...formatVerdict(violation!, subjects, events, log, servers), ...formatWrongStep(ending.wrongStep)],
+        : [
+            ...formatVerdict(violation!, subjects, events, log, servers),
+            ...formatWrongStep(ending.wrongStep),
+            ...waits,
+          ],
     standingsAt,
   };
 }
