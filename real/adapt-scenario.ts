@@ -46,3 +46,8 @@ export function withDefaults(scenario: Scenario): Scenario {
     ensemble: { ...FAST_ELECTION, ...ensemble },
   };
 }
+
+/** Lifts the default limit of connections from one address: simulated clients have one each, but real ones share 127.0.0.1. */
+export function withSharedAddress(scenario: Scenario): Scenario {
+  return { ...scenario, config: { maxClientCnxns: 0, ...scenario.config } };
+}

@@ -34,11 +34,12 @@ import type { Program } from "../sim/workload/program.ts";
 import { Script } from "../sim/workload/program.ts";
 import { programOf } from "../sim/workload/recipes.ts";
 import type { LocalServer } from "./servers/layout.ts";
+import { reserveCapacity } from "./capacity.ts";
 import { RealClient } from "./clients.ts";
 import { RealEnsemble } from "./ensemble.ts";
 import type { ServerEvents } from "./observe/event-log.ts";
 import { Logs } from "./observe/txn-logs.ts";
-import { slowed, withDefaults } from "./adapt-scenario.ts";
+import { slowed, withDefaults, withSharedAddress } from "./adapt-scenario.ts";
 import { monotonicMicros } from "./servers/messages.ts";
 import type { Checked } from "./observe/ordered-events.ts";
 import { Walk } from "./observe/walk.ts";
@@ -108,8 +109,9 @@ const READER: Omit<ClientPlan, "steps"> = { pipeline: 16, sessionTimeout: 2000 }
 
 /** The scenario's repetitions must be written out. Ends every process it started, whatever happens. */
 export async function runOnRealServers(scenario: Scenario, options: RealOptions = {}): Promise<RealReport> {
+  await reserveCapacity(scenario);
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-real-"));
-  const run = new RealRun(slowed(withDefaults(scenario), options.slower ?? 1), options, directory);
+  const run = new RealRun(slowed(withDefaults(withSharedAddress(scenario)), options.slower ?? 1), options, directory);
   // Cleans up if this process exits during the run.
   const exited = (): void => {
     run.abandon();
@@ -375,13 +377,14 @@ class RealRun {
   /** The history of the scenario's clients, without the final readers. */
   #scenarioHistory(): ClientEvents {
     const names = new Set(clientsOf(this.#scenario));
-    const { calls, connections, visits, timeouts, unsent } = this.#history;
+    const { calls, connections, visits, timeouts, disconnects, unsent } = this.#history;
     const isOwn = ({ client }: { readonly client: string }): boolean => names.has(client);
     return {
       calls: calls.filter(isOwn),
       connections: connections.filter(isOwn),
       visits: visits.filter(isOwn),
       timeouts: timeouts.filter(isOwn),
+      disconnects: disconnects.filter(isOwn),
       unsent,
     };
   }

@@ -1,6 +1,6 @@
 /**
  * Loopback ports for servers that are killed and restarted. The ports are unbound in between, so each process
- * (each thread, which has its own modules) has a block of ports to itself: it listens on the first one for as long as it lives.
+ * (each thread, which has its own modules) has blocks of ports to itself: it listens on the first port of each for as long as it lives.
  */
 import { once } from "node:events";
 import type { Server } from "node:net";
@@ -9,21 +9,42 @@ import { ExitCode, StartError } from "../../net/system/start-error.ts";
 
 /** Below the ephemeral range, where an outgoing connection could take a server's port while it is down. */
 const PORT_FIRST = 20_000;
-/** More than one process ever uses at once. */
+/** Enough for a process that does not call {@link reservePorts}. */
 const BLOCK_SIZE = 400;
 const BLOCK_COUNT = 31;
+/** The most that one process may reserve, which leaves blocks for the others. */
+export const PORTS_MAX: number = 4 * (BLOCK_SIZE - 1);
 
-let block: Promise<number> | undefined;
-let given = 0;
+/** The first port of each block of this process. */
+const blocks: number[] = [];
+/** The other ports of those blocks. The one that was handed out last is at the end. */
+const ports: number[] = [];
+let reserving: Promise<unknown> = Promise.resolve();
+
+/** Claims blocks until {@link freePort} has `count` ports to choose from. */
+export function reservePorts(count: number): Promise<void> {
+  const reserved = reserving.then(async () => {
+    while (ports.length < count) {
+      const first = await claimBlock();
+      blocks.push(first);
+      ports.unshift(...Array.from({ length: BLOCK_SIZE - 1 }, (_, i) => first + 1 + i));
+    }
+  });
+  reserving = Promise.allSettled([reserved]);
+  return reserved;
+}
 
 /** A port that is unbound now and was not handed out recently by this process. */
 export async function freePort(): Promise<number> {
-  const first = await (block ??= claimBlock());
-  for (let tries = 1; tries < BLOCK_SIZE; tries++) {
-    const port = first + 1 + (given++ % (BLOCK_SIZE - 1));
+  await reservePorts(1);
+  for (let left = ports.length; left > 0; left--) {
+    const port = ports.shift();
+    if (port === undefined) break;
+    ports.push(port);
     if (await isFree(port)) return port;
   }
-  throw new StartError(`no port from ${first} to ${first + BLOCK_SIZE - 1} is free`, ExitCode.unexpected);
+  const ranges = blocks.map((first) => `from ${first} to ${first + BLOCK_SIZE - 1}`);
+  throw new StartError(`no port ${ranges.join(" or ")} is free`, ExitCode.unexpected);
 }
 
 export async function isFree(port: number): Promise<boolean> {
@@ -50,7 +71,7 @@ async function claimBlock(): Promise<number> {
     holder.unref();
     return first;
   }
-  const message = `${BLOCK_COUNT} processes have servers on the ports from ${PORT_FIRST} on, and there is room for no more`;
+  const message = `processes with servers hold all ${BLOCK_COUNT} blocks of ports from ${PORT_FIRST} on, and there is room for no more`;
   throw new StartError(message, ExitCode.unexpected);
 }
 

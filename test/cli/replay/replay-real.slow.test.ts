@@ -7,6 +7,7 @@ import { differencesOf } from "../../../real/world.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 import { writeScenario } from "../../../sim/scenario/file.ts";
 import { Process } from "../../interop/support/processes.ts";
+import { testWith } from "../../support/features.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
 import { crashAt, partitionAt } from "../../../sim/faults/records.ts";
@@ -59,6 +60,42 @@ test("replay --real: invariants hold as servers are killed, paused and partition
   expect(run.out).toMatch(/\d  Partition \{server2\} \| \{server1, server3\} for 800 ms\./);
   expect(run.out).toMatch(/\nAll invariants held: \d+ events from 3 processes in /);
   expect(fs.readdirSync(temporary)).toEqual([]);
+});
+
+/** Five servers, and clients that all move to one of them. */
+function crowdOf(length: number): string {
+  const file = path.join(root, `crowd-${length}.json`);
+  const steps = [
+    { at: 100, op: "reconnect", to: "server1" },
+    { at: 500, op: "exists", path: "/" },
+  ];
+  const clients = Array.from({ length }, () => ({ sessionTimeout: 4000, steps }));
+  const config = { tickTime: 1000, maxSessionTimeout: 4000 };
+  fs.writeFileSync(file, JSON.stringify({ voters: 5, config, calmAt: 1000, clients }));
+  return file;
+}
+
+test("replay --real: five servers serve 100 clients, more of them on one server than one address may have", async () => {
+  const args = [COMMAND, "replay", crowdOf(100), "--real", "--packets", "--only", "server1"];
+  const run = new Process(process.execPath, args, { outputFile: path.join(root, "packets.txt") });
+  expect(await run.ended, run.output.slice(-2000)).toBe(0);
+  const readers = new Set(run.output.match(/client\d+(?= .*exists \/(\s|$))/gm));
+  expect(readers.size).toBeGreaterThan(60);
+});
+
+test("replay --real: too many clients are refused before a server starts", async () => {
+  const temporary = path.join(root, "too-many");
+  const run = replay(temporary, crowdOf(301), "--real", "--keep");
+  expect(await run.ended).toBe(2);
+  expect(run.err).toMatch(/301 clients and 5 servers need \d+ ports.* at most 300 clients/);
+  expect(fs.readdirSync(temporary)).toEqual([]);
+});
+
+testWith("/proc")("replay --real: a limit of open files that is too low for the clients is named", async () => {
+  const command = [process.execPath, COMMAND, "replay", crowdOf(100), "--real"];
+  const run = new Process("sh", ["-c", 'ulimit -n 512 && exec "$@"', "sh", ...command]);
+  expect(await run.ended).toBe(2);
+  expect(run.err).toMatch(/100 clients .* the limit is 512; raise `ulimit -n`/);
 });
 
 test("replay --real: Ctrl-C ends every process and removes the temporary files", async () => {
