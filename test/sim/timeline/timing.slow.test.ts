@@ -73,7 +73,7 @@ test("with slow disks, pauses and long latencies, every clause is true by the en
     expect(claims.filter(({ isTrue }) => !isTrue)).toEqual([]);
     expect(lines.filter(({ text }) => MISSING_NAME.test(text))).toEqual([]);
   });
-  fc.assert(property, { numRuns: sized(6, 100), seed: 1, endOnFailure: true });
+  fc.assert(property, { numRuns: sized(6, 40), seed: 1, endOnFailure: true });
   expect(new Set([...seen, ...RARE_CLAIMS])).toEqual(new Set(Object.keys(CLAIMS)));
 });
 
