@@ -45,7 +45,9 @@ test("the manual has the number of sessions that data-center-outage loses with e
     return log.expiredAt.size;
   };
   const scripts = lostBy(incident.clients);
-  const library = lostBy(incident.clients.map(({ reconnectDelayMax: _, ...plan }) => ({ ...plan, library: true })));
+  const library = lostBy(
+    incident.clients.map(({ sessionTimeout, pipeline, steps }) => ({ sessionTimeout, pipeline, steps, library: true })),
+  );
   const page = fs.readFileSync(path.join(ROOT, "docs/simulator/scenarios.md"), "utf8").replaceAll("\n", " ");
   expect(page).toContain(`loses ${scripts} sessions with scripts, and all ${library} with Vivarium's client`);
 });
