@@ -3,6 +3,8 @@
  * and a `related` item is only highlighted. Each host has one lane. The heuristic starts from the hosts, transactions
  * and watches that the violation names, and adds what last happened to them.
  */
+import { seconds } from "../../sim/base/text.ts";
+import { TOGETHER } from "../../sim/timeline/span.ts";
 import { formatZxid } from "../../sim/base/names.ts";
 import type { Operation } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
@@ -36,8 +38,10 @@ const STEP_ITEMS_MAX = 2;
 export function causesOf({ items }: Recording): { readonly at: number; readonly text: string }[] {
   return items
     .filter(({ cause }) => cause === "step")
-    .map(({ at, kind, lane, to, label }) => {
+    .map(({ at, end = at, kind, lane, to, label, tone }) => {
       if (to !== undefined) return { at, text: `${lane} sends ${to} ${label}` };
+      const hasLateReply = kind === "operation" && tone !== "warn" && end - at > TOGETHER;
+      if (hasLateReply) return { at, text: `${lane} ${label} (until ${seconds(end)})` };
       return { at, text: kind === "fault" ? label : `${lane}${kind === "watch" ? ":" : ""} ${label}` };
     });
 }

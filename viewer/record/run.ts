@@ -166,7 +166,7 @@ function operationItems({ history }: EventLog, operations: Operations): Item[] {
       if (errorOf(call)) return { ...item, tone: "idle" };
       return withFact(item, call.request.op === "closeSession" ? { type: "cleanClose" } : undefined);
     }
-    const lost = history.disconnects.find((one) => one.client === lane && one.at >= at);
+    const lost = history.disconnects?.find((one) => one.client === lane && one.at >= at);
     const next = history.connections.find(({ client, began }) => client === lane && began > at);
     const end = Math.min(lost?.at ?? Infinity, next?.began ?? Infinity);
     return { ...base, end, label: label("no reply"), tone: "warn" };

@@ -3,6 +3,7 @@ import { formatTimeline, runScenario, scenario } from "../../../../sim/index.ts"
 import { timelineOf } from "../../../../sim/replay/timeline-of.ts";
 import { unrolled } from "../../../../sim/scenario/unroll.ts";
 import { stripRowsOf } from "../../../../viewer/page/strip.ts";
+import { causesOf } from "../../../../viewer/record/causes.ts";
 import { recordScenario } from "../../../../viewer/record/scenario.ts";
 
 const config = { tickTime: 2000, maxSessionTimeout: 40_000 };
@@ -222,4 +223,14 @@ test("the page's strip has the impact's figures", () => {
     expiredSessions.length,
   ]);
   expect(rows.map(({ measure }) => measure(3_900_000, 3_950_000))).toEqual([0, 0, writes.longestWait, 0]);
+});
+
+test("a cause with a late reply has the time of that reply", () => {
+  const clients = [client([{ at: 1500, op: "create", path: "/a", expect: "NODEEXISTS" }])];
+  const faults = [{ when: { at: 1000 }, fault: slowDisks(600) }];
+  const { recording } = recordScenario(scenario({ config, calmAt: 9000, clients, faults }), new Set());
+  expect(causesOf(recording)).toContainEqual({
+    at: 1_500_000,
+    text: expect.stringMatching(/OK .*\(until 2\.1\d\d\)$/),
+  });
 });
