@@ -42,6 +42,11 @@ export class Directory {
     });
   }
 
+  /** Whether a file could have this name after a power loss. */
+  mayRestore(name: string): boolean {
+    return this.#durable.has(name) || this.#changes.some((one) => (one.kind === "rename" ? one.to : one.name) === name);
+  }
+
   unsynced(path: string): string[] {
     return this.#changes.flatMap((one) => {
       if (one.kind === "rename") return `rename ${path}/${one.from} ${one.to}`;

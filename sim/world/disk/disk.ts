@@ -10,10 +10,12 @@
  * - If an fsync fails, a power loss can still take the data that it covered, even after a later fsync has succeeded.
  * - After an append has failed, nothing more is appended to that file until the server has seen the error.
  * - A crash can fall before an operation, after it, or before its completion is reported.
+ * - A directory is made on demand, is durable at once, and is never removed. No file can have its name.
  * - Preallocation writes zeros, and reads are never short.
  */
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
+import { describeConflict } from "../../../core/file-names.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
 import type { Survival } from "./file-image.ts";
 import { DiskFile, drawSurvival } from "./file-image.ts";
@@ -119,6 +121,10 @@ export class Disk implements Subject {
   readonly #oneVolume: boolean;
   readonly #directories: Map<string, Directory> = new Map();
   readonly #entries: Map<string, PathEntry> = new Map();
+  /** The paths of `#directories`, and those above them. */
+  readonly #directoryPaths: Set<string> = new Set();
+  /** Files that a conflict has left without a name. Each holds the failure for its next sync. */
+  readonly #uncreated: Map<string, DiskFile> = new Map();
   #notifyUntil: Micros = 0;
   /** @internal When the last operation that a fault has delayed takes effect or completes. */
   slowUntil: Micros = 0;
@@ -222,7 +228,7 @@ export class Disk implements Subject {
     const copies = new DefaultMap((file: DiskFile) => file.fork());
     const moves = new DefaultMap((move: Move) => ({ ...move }));
     for (const [path, directory] of this.#directories)
-      other.#directories.set(
+      other.#addDirectory(
         path,
         directory.fork(
           (file) => copies.of(file),
@@ -233,7 +239,8 @@ export class Disk implements Subject {
   /** Replaces everything but `conf`. The caller must crash the host at once, with a power loss. */
   replace(copy: DiskCopy): void {
     for (const path of this.#directories.keys()) if (!isConfig(path)) this.#directories.delete(path);
-    for (const [path, directory] of copy) this.#directories.set(path, directory.copy());
+    for (const path of this.#directoryPaths) if (!isConfig(path)) this.#directoryPaths.delete(path);
+    for (const [path, directory] of copy) this.#addDirectory(path, directory.copy());
     this.#skippedSyncs.clear();
     this.wasReplaced = true;
     this.#agenda.interference.note("disk replaced", this.#user.name);
@@ -242,6 +249,7 @@ export class Disk implements Subject {
   /** Drops the pending operations. With `survival`, power is lost too. */
   crash(survival: Survival | undefined, prng: Prng): void {
     this.#run++;
+    this.#uncreated.clear();
     this.#removals = undefined;
     this.lostSyncedData ||= survival !== undefined && this.#skippedSyncs.size > 0;
     for (const place of this.#entries.values()) place.busyUntil = place.busyWithin = place.lateUntil = 0;
@@ -343,7 +351,8 @@ export class Disk implements Subject {
       const at = Math.max(this.#notifyUntil, this.#agenda.now + drawFrom(this.#prng, this.#profile.notify));
       this.#notifyUntil = at;
       pending.outcome = outcome;
-      if (request.verb === "sync" && outcome.kind === "failed") pending.failed = this.#opened(request.name);
+      if (request.verb === "sync" && outcome.kind === "failed")
+        pending.failed = this.#opened(request.name) ?? this.#uncreated.get(request.name);
       this.#agenda.schedule(this.#delayed(request, at), this, NOTIFY, run, pending);
     }
     this.#user.diskDid(request, outcome);
@@ -364,6 +373,8 @@ export class Disk implements Subject {
   }
 
   #execute(request: DiskRequest, number: number): DiskOutcome {
+    const conflict = this.#conflictOf(request, number);
+    if (conflict !== undefined) return this.#refuse(request, number, conflict);
     const fault = this.#faults.take(request);
     if (fault !== undefined) this.#agenda.interference.note("disk fault", `${this.#user.name} ${keyOf(fault)}`);
     if (fault?.error === "lost") return this.#skipSync(request, number);
@@ -394,6 +405,44 @@ export class Disk implements Subject {
       default:
         return error === undefined ? this.#onFile(request) : failed(error, request);
     }
+  }
+
+  /** The name that `request` needs both for a file and for a directory. For a sync, that of an earlier append. */
+  #conflictOf({ verb, name, otherName }: DiskRequest, number: number): string | undefined {
+    switch (verb) {
+      case "append":
+      case "reserve":
+        return this.#obstacleToFile(name);
+      case "rename":
+        return this.file(name) === undefined ? undefined : this.#obstacleToFile(otherName);
+      case "syncDirectory":
+        return this.#obstacleToDirectory(this.#pathOf(name));
+      case "sync": {
+        const file = this.file(name) ?? this.#uncreated.get(name);
+        return file?.conflict !== undefined && file.failureFor(number) !== undefined ? file.conflict : undefined;
+      }
+      default:
+        return undefined;
+    }
+  }
+  #obstacleToFile(name: string): string | undefined {
+    if (this.file(name) !== undefined) return undefined;
+    if (this.#directoryPaths.has(this.#pathOf(name))) return name;
+    return this.#obstacleToDirectory(this.#entryOf(name).directory);
+  }
+  #obstacleToDirectory(path: string): string | undefined {
+    if (path === "" || this.#directoryPaths.has(path)) return undefined;
+    return this.file(path) === undefined ? this.#obstacleToDirectory(this.#entryOf(path).directory) : path;
+  }
+  /** An operation without a completion leaves its failure for the next sync. */
+  #refuse({ op, name }: DiskRequest, number: number, conflict: string): DiskOutcome {
+    if (op === NO_OP && this.#uncreated.get(name)?.failureFor(number) === undefined) {
+      const file = new DiskFile();
+      file.appendFailed(NO_BYTES, "io");
+      file.conflict = conflict;
+      this.#uncreated.set(name, file);
+    }
+    return { kind: "failed", error: "io", detail: describeConflict(conflict) };
   }
 
   /** A failure is reported by the next sync. Until then later appends are dropped, so that the file has no gap. */
@@ -476,11 +525,15 @@ export class Disk implements Subject {
     }
     this.#removals?.onNamed(request.name, undefined);
     this.#removals?.onNamed(request.otherName, file);
+    this.#uncreated.delete(request.otherName);
     return { kind: "renamed" };
   }
 
   #onFile(request: DiskRequest): DiskOutcome {
-    if (request.verb === "remove") this.#removals?.onNamed(request.name, undefined);
+    if (request.verb === "remove") {
+      this.#removals?.onNamed(request.name, undefined);
+      this.#uncreated.delete(request.name);
+    }
     const file = this.#opened(request.name);
     if (file === undefined) return failed("missing", request);
     if (request.verb === "readAt") {
@@ -503,7 +556,8 @@ export class Disk implements Subject {
     const existing = this.#opened(name);
     if (existing !== undefined) return existing;
     const place = this.#entryOf(name);
-    const file = new DiskFile();
+    const file = this.#uncreated.get(name) ?? new DiskFile();
+    this.#uncreated.delete(name);
     if (this.#removals?.lacksDirectoryOf(name)) {
       file.appendFailed(NO_BYTES, "missing");
       this.#removals.unlinked.set(name, file);
@@ -516,8 +570,21 @@ export class Disk implements Subject {
 
   #directory(path: string): Directory {
     let directory = this.#directories.get(path);
-    if (directory === undefined) this.#directories.set(path, (directory = new Directory()));
+    if (directory === undefined) this.#addDirectory(path, (directory = new Directory()));
     return directory;
+  }
+  #addDirectory(path: string, directory: Directory): void {
+    this.#directories.set(path, directory);
+    this.#addDirectoryPath(path);
+  }
+  #addDirectoryPath(path: string): void {
+    if (path === "" || this.#directoryPaths.has(path)) return;
+    this.#directoryPaths.add(path);
+    const { directory, name } = this.#entryOf(path);
+    const parent = this.#directories.get(directory);
+    // Otherwise a power loss could bring back a file that had this name.
+    if (parent?.mayRestore(name) === true) parent.sync();
+    this.#addDirectoryPath(directory);
   }
 
   #entryOf(name: string): PathEntry {

@@ -98,6 +98,8 @@ export class DiskFile {
   #position = 0;
   /** The error of a failed append. Later appends are dropped until the process is notified, so the file has no gap. */
   failure: DiskError | undefined;
+  /** @internal The name that was needed both for a file and for a directory, if that is the cause of {@link failure}. */
+  conflict: string | undefined;
   /** The number of the last request that the process made before it was notified of the failure. */
   failureToldAt: number = Infinity;
   /** @internal The first write that a power loss has not kept whole, until the file is cut. */
@@ -136,6 +138,7 @@ export class DiskFile {
   failureFor(request: number): DiskError | undefined {
     if (request <= this.failureToldAt) return this.failure;
     this.failure = undefined;
+    this.conflict = undefined;
     this.failureToldAt = Infinity;
     return undefined;
   }
@@ -209,6 +212,7 @@ export class DiskFile {
   /** The process ended, the kernel did not: nothing that was written is lost. */
   loseProcess(): void {
     this.failure = undefined;
+    this.conflict = undefined;
     this.failureToldAt = Infinity;
     this.#position = this.size;
   }
@@ -231,6 +235,7 @@ export class DiskFile {
     this.#changes = [];
     this.#failedChanges = [];
     this.failure = undefined;
+    this.conflict = undefined;
     this.failureToldAt = Infinity;
     this.#position = content.size;
   }

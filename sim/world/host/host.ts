@@ -2,7 +2,8 @@ import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, 
 import type { Prng } from "../../../core/base/prng.ts";
 import { BufferPool } from "../../../core/base/buffer-pool.ts";
 import { invariant } from "../../../core/invariant.ts";
-import { Outbox } from "../../../core/outbox.ts";
+import { CheckedOutbox } from "../../../core/checked-outbox.ts";
+import type { Outbox } from "../../../core/outbox.ts";
 import type { Clock } from "./clock.ts";
 import type { Disk, DiskRequest, DiskUser } from "../disk/disk.ts";
 import { formatDiskOutcome, formatDiskRequest } from "../disk/format.ts";
@@ -508,7 +509,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   }
 
   #newOutbox(): Outbox {
-    const outbox = new Outbox(this.#facts, (conn) => this.#effects.queued(conn));
+    const outbox = new CheckedOutbox(this.#facts, (conn) => this.#effects.queued(conn));
     outbox.pool = new BufferPool(POOLED_FROM);
     return outbox;
   }
