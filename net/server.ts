@@ -9,6 +9,8 @@
  * await server.stop();
  * ```
  *
+ * {@link startActor} runs an actor of your own on the same host.
+ *
  * Java: ZooKeeperServerMain, QuorumPeerMain.
  */
 import type { Facts } from "../core/actor.ts";
@@ -30,6 +32,9 @@ import { ExitCode } from "./system/start-error.ts";
 import { asConfigError, asStartError } from "./system/system-error.ts";
 import { volumeWarnings } from "./directories/volume-size.ts";
 
+export { startActor } from "./actor/start.ts";
+export type { RunningActor } from "./actor/start.ts";
+export type { ActorOptions } from "./actor/arguments.ts";
 export { StartError } from "./system/start-error.ts";
 export type { Settings } from "./config/file.ts";
 export type { PlainLogger } from "./logging/plain-logger.ts";

@@ -7,7 +7,7 @@ import { flagsForSync, isWindows, lacksDirectorySync } from "../system/platform.
 import { inTurn } from "./in-turn.ts";
 
 type Failure = NodeJS.ErrnoException | undefined;
-type Listed = (error: Failure, files: FileEntry[]) => void;
+export type Listed = (error: Failure, files: FileEntry[]) => void;
 
 /** How Windows refuses to replace or remove a file that another program has open, such as a virus scanner. */
 const IN_USE = ["EPERM", "EBUSY", "EACCES"];

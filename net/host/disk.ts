@@ -32,6 +32,7 @@ import {
   writeAll,
 } from "./disk-calls.ts";
 import { DirectAppender } from "./disk-direct.ts";
+import type { FileTree } from "./file-tree.ts";
 import { onThreadOf } from "./in-turn.ts";
 import type { Inventory } from "./inventory.ts";
 
@@ -53,7 +54,11 @@ export interface Volumes {
   readonly directWrites?: boolean | undefined;
   /** For an actor that inspects its files. */
   readonly inventory?: Inventory | undefined;
+  /** For a user's actor. It has all names, whatever their first part. */
+  readonly tree?: FileTree | undefined;
 }
+
+type Done = (error: NodeJS.ErrnoException | undefined) => void;
 
 /** One step in a file's queue. It must call `finish` exactly once, when it is done. */
 type Step =
@@ -194,7 +199,7 @@ export class Disk {
 
   syncDirectory(op: DiskOp, directory: DirectoryName): void {
     this.#exclusivelyOn(directory, this.#busyIn(directory), (finish) => {
-      syncDirectoryLater(this.#path(directory), (error) => {
+      this.#syncNames(directory, (error) => {
         finish(() => (error ? this.#failed(op, error) : this.#done(op, SYNCED)));
       });
     });
@@ -225,6 +230,7 @@ export class Disk {
     this.#exclusively(this.#busyIn(directory), (finish) => {
       const listed = (error: NodeJS.ErrnoException | undefined, files: FileEntry[]): void =>
         finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
+      if (this.#volumes.tree !== undefined) return this.#volumes.tree.list(directory, listed);
       // Each `dirs` of a monitor lists the snapshots. If they are beside the log, a stall delays the writes anyway.
       if (this.#isApartFromLog(directory)) listInTurn(this.#volumes.data, this.#path(directory), listed);
       else listOnce(this.#path(directory), listed);
@@ -238,16 +244,20 @@ export class Disk {
     this.#exclusivelyOn(from, [source, target], (finish) => {
       const { inventory } = this.#volumes;
       for (const name of [from, to]) inventory?.onChanging(name);
-      moveFile(source.path, target.path, (error) => {
+      this.#move(source, target, (error) => {
         if (error) {
           for (const name of [from, to]) inventory?.onChanged(name, "failed");
           return finish(() => this.#failed(op, error));
         }
         inventory?.sums.onRenamed(from, to);
         inventory?.onChanged(from, "removed");
-        this.#forget(target);
-        target.position = source.position;
-        this.#forget(source);
+        if (source !== target) {
+          this.#forget(target);
+          target.position = source.position;
+          // A user's actor may sync only after the rename, and must then learn of a failed append.
+          if (this.#volumes.tree !== undefined) target.failure = source.failure;
+          this.#forget(source);
+        }
         this.#recordWritten(target, () => finish(() => this.#done(op, { kind: "renamed" })));
       });
     });
@@ -257,7 +267,7 @@ export class Disk {
     this.#closeOnWindows(name);
     this.#run(name, (file, finish) => {
       this.#volumes.inventory?.onChanging(name);
-      removeFile(file.path, (error) => {
+      this.#unlink(file, (error) => {
         const isGone = error === undefined || error.code === "ENOENT";
         this.#volumes.inventory?.onChanged(name, isGone ? "removed" : "failed");
         if (isGone) this.#forget(file);
@@ -357,7 +367,26 @@ export class Disk {
     return file;
   }
 
+  #syncNames(directory: DirectoryName, then: Done): void {
+    const { tree } = this.#volumes;
+    if (tree === undefined) syncDirectoryLater(this.#path(directory), then);
+    else whenSettled(tree.syncDirectory(directory), then);
+  }
+
+  #move(source: OpenFile, target: OpenFile, then: Done): void {
+    const { tree } = this.#volumes;
+    if (tree === undefined) moveFile(source.path, target.path, then);
+    else whenSettled(tree.rename(source.name, target.name), then);
+  }
+
+  #unlink(file: OpenFile, then: Done): void {
+    const { tree } = this.#volumes;
+    if (tree === undefined) removeFile(file.path, then);
+    else whenSettled(tree.remove(file.name), then);
+  }
+
   #path(name: FileName | DirectoryName): string {
+    if (this.#volumes.tree !== undefined) return this.#volumes.tree.pathOf(name);
     const [volume, ...rest] = name.split("/");
     invariant(volume === "data" || volume === "log" || volume === "conf", "a name begins with its volume");
     invariant(!rest.includes(".."), "a name stays within its volume");
@@ -400,6 +429,8 @@ export class Disk {
     if (step.kind === "sync") return this.#sync(file, step.op, step.dropError);
     // Both the creation with a header and the second descriptor of a durable write take synchronous calls.
     if (this.#isApartFromLog(file.name)) return this.#write(file, step.bytes, step.length, () => this.#finished(file));
+    // A durable write would miss the unsynced bytes that a user's actor has appended before a rename or a restart.
+    if (this.#volumes.tree !== undefined) return this.#write(file, step.bytes, step.length, () => this.#finished(file));
     if (file.fd < 0 && file.position < 0 && file.failure === undefined)
       this.#createWithHeader(file, step.bytes, step.length);
     const next = file.steps[0];
@@ -523,7 +554,18 @@ export class Disk {
     }
   }
 
-  #open(file: OpenFile, purpose: Purpose, then: (error: NodeJS.ErrnoException | undefined) => void): void {
+  #open(file: OpenFile, purpose: Purpose, then: Done): void {
+    const { tree } = this.#volumes;
+    if (tree === undefined || file.fd >= 0 || file.position >= 0) return this.#openPath(file, purpose, then);
+    this.#openInTree(tree, file, purpose, then);
+  }
+
+  #openInTree(tree: FileTree, file: OpenFile, purpose: Purpose, then: Done): void {
+    const ready = purpose === "append" ? tree.prepareFile(file.name) : tree.requireFile(file.name);
+    whenSettled(ready, (error) => (error === undefined ? this.#openPath(file, purpose, then) : then(error)));
+  }
+
+  #openPath(file: OpenFile, purpose: Purpose, then: Done): void {
     if (file.readOnly && purpose !== "read") this.#closeDescriptors(file);
     const located = (): void => {
       if (purpose !== "append" || file.position >= 0) return then(undefined);
@@ -591,7 +633,8 @@ export class Disk {
       this.#closeDescriptors(file);
       if (file.failure !== undefined || file.steps.length > 0) continue;
       if (file.position < 0) this.#files.delete(file.name);
-      else this.#closed.add(file);
+      // A user's actor may append to any file that it has reserved, so all its positions are kept.
+      else if (this.#volumes.tree === undefined) this.#closed.add(file);
     }
     this.#drained.clear();
     for (const file of this.#closed) {
@@ -702,4 +745,8 @@ export class Disk {
     finish?.();
     this.#done(op, { kind: "failed", error: diskError(error), detail: error.message });
   }
+}
+
+function whenSettled(work: Promise<void>, then: Done): void {
+  work.then(() => then(undefined), then);
 }

@@ -1,7 +1,7 @@
 /**
  * Runs one actor on real sockets, files and timers. An actor is the state machine of a server or client: it handles one
  * event at a time, and requests I/O ("effects"), which starts when the handler has returned. It reports log lines and
- * protocol events to `facts`. The contract is in docs/internals/architecture.md, and `test/net/host/contract.test.ts` tests
+ * protocol events to `facts`. The contract is in docs/simulator/actors.md, and `test/net/host/contract.test.ts` tests
  * this host and the simulated one against it.
  *
  * A turn of the event loop delivers whatever has become readable; one `setImmediate` ends it. Then the actor's deadline
@@ -29,6 +29,8 @@ export interface NetHostOptions {
   /** Uses connections below Node's streams where that is possible. Servers pass the class, so a client's bundle lacks it. */
   readonly bareSockets?: typeof BareSockets | undefined;
   readonly facts?: Facts | undefined;
+  /** A subclass that checks what the actor requests. */
+  readonly outbox?: typeof Outbox | undefined;
   /** False for an actor that never reads `wall`, which is then 0. That saves a clock reading per event. */
   readonly wallClock?: boolean | undefined;
 }
@@ -90,7 +92,7 @@ export class NetHost {
     this.#actor = actor;
     this.#facts = options.facts ?? NO_FACTS;
     this.#wallClock = options.wallClock ?? true;
-    this.#outbox = new Outbox(this.#facts, (conn) => this.#tcp.queued(conn));
+    this.#outbox = new (options.outbox ?? Outbox)(this.#facts, (conn) => this.#tcp.queued(conn));
     const pool = (this.#outbox.pool = new BufferPool());
     this.#tcp = new Tcp(this.#tcpEvents(), () => this.#outbox.nextConn(), pool, options.dialling, options.bareSockets);
     this.#disk = options.openDisk?.(

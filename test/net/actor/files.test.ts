@@ -1,0 +1,175 @@
+/** The same disk operations give the same results under `startActor` and in the simulator. */
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import * as fc from "fast-check";
+import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { startActor } from "../../../net/actor/start.ts";
+import { Simulator } from "../../../sim/faults/simulator.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
+import { sized } from "../../support/size.ts";
+
+const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-actor-"));
+afterAll(() => fs.rmSync(root, { recursive: true }));
+afterEach(() => vi.restoreAllMocks());
+
+const BYTES = Uint8Array.of(1, 2, 3);
+const write = (file) => [
+  ["append", file, BYTES],
+  ["sync", file],
+  ["syncDirectory", path.posix.dirname(file)],
+];
+
+/** Performs one operation at a time. A read follows those that have no outcome. */
+function performer(operations, results) {
+  const left = [...operations];
+  function next(cx) {
+    if (left.length === 0) return cx.halt(0, "done");
+    const [verb, name, ...rest] = left.shift();
+    try {
+      if (cx[verb](name, ...rest) === undefined) cx.readAt(name, 0, 100);
+    } catch (error) {
+      results.push(String(error));
+      next(cx);
+    }
+  }
+  function onDiskDone(cx, _op, outcome) {
+    // Only a conflict has the same detail on both hosts.
+    results.push(outcome.error === "missing" ? "missing" : outcome);
+    next(cx);
+  }
+  return { ...idle, onStarted: next, onDiskDone };
+}
+
+/** Each run is a list of operations for a new actor on the same files. */
+function simulated(runs, survival?) {
+  const results = [];
+  const world = new Simulator({ seed: 1 });
+  const host = world.addHost({ name: "host", boot: (_seed, run) => performer(runs[run - 1], results) });
+  while (host.runs < runs.length) {
+    host.start();
+    world.run();
+    host.crash(survival, world.fork("crash"));
+  }
+  return results;
+}
+
+async function real(runs, directory = fs.mkdtempSync(path.join(root, "run-"))) {
+  const results = [];
+  for (const operations of runs) {
+    const running = await startActor(performer(operations, results), { directory });
+    await running.ended;
+  }
+  return results;
+}
+
+async function onBoth(runs) {
+  const results = simulated(runs);
+  expect(await real(runs)).toEqual(results);
+  return results;
+}
+
+const INVALID = [
+  ["", "it is empty"],
+  [path.posix.join("/", root, "absolute"), "it is absolute"],
+  ["data//a", "an empty part"],
+  ["data/", "an empty part"],
+  ["../a", '".." as a part'],
+  ["data/../a", '".." as a part'],
+  ["data/./a", "only its first part"],
+  ["data/a\\b", "a backslash"],
+  ["data/a\0", "a NUL"],
+  ["data/\ud800", "a lone surrogate"],
+  [".vivarium.1.1.1-1.lock/a", "reserved"],
+  [`data/${"a".repeat(256)}`, "more than 255 bytes"],
+  [`data/${"é".repeat(128)}`, "more than 255 bytes"],
+  [`data${"/a".repeat(383)}`, "more than 768 bytes"],
+  ["wal", 'as in "data/wal"'],
+  [undefined, "must be a string"],
+];
+const UNUSUAL = [
+  "log/wal",
+  "conf/a",
+  "state/a b",
+  "data/..a",
+  "data/🦎",
+  "log/version-2/log.1",
+  `data/${"a".repeat(255)}`,
+];
+
+const name = fc.oneof(
+  { weight: 12, arbitrary: fc.constantFrom("data/wal/1", "data/wal", "data/wal/1/a", "data/b") },
+  { weight: 2, arbitrary: fc.constantFrom("data", "log", ".", "./data", "./data/b", ...UNUSUAL) },
+  { weight: 1, arbitrary: fc.constantFrom(...INVALID.map(([invalid]) => invalid)) },
+);
+const operation = fc.oneof(
+  { weight: 2, arbitrary: fc.tuple(fc.constant("append"), name, fc.uint8Array({ maxLength: 3 })) },
+  { weight: 4, arbitrary: fc.tuple(fc.constantFrom("sync", "syncDirectory", "list", "remove"), name) },
+  fc.tuple(fc.constantFrom("reserve", "truncate"), name, fc.nat(8)),
+  fc.tuple(fc.constant("readAt"), name, fc.nat(8), fc.nat(8)),
+  fc.tuple(fc.constant("rename"), name, name),
+);
+
+test("any operations give the same results on both hosts, across restarts", async () => {
+  const runs = fc.array(fc.array(operation, { maxLength: 30, size: "max" }), { minLength: 1, maxLength: 2 });
+  await fc.assert(
+    fc.asyncProperty(runs, async (drawn) => void (await onBoth(drawn))),
+    { numRuns: sized(15, 300) },
+  );
+});
+
+test("a valid name is the file's path below the directory", async () => {
+  const files = ["data/wal/1", ...UNUSUAL];
+  const runs = [files.flatMap(write)];
+  const directory = path.join(root, "valid");
+  expect(await real(runs, directory)).toEqual(simulated(runs));
+  for (const file of files) expect(fs.readFileSync(path.join(directory, file))).toEqual(Buffer.from(BYTES));
+});
+
+test("a leading dot is a directory of its own on both hosts", async () => {
+  const results = await onBoth([[...write("data/a"), ...write("./data"), ["list", "."]]]);
+  expect(results.at(-1).files).toEqual([{ name: "data", size: 3 }]);
+});
+
+test("both hosts say why a name is invalid", async () => {
+  const results = await onBoth([INVALID.map(([invalid]) => ["append", invalid, BYTES])]);
+  expect(results).toEqual(INVALID.map(([, reason]) => expect.stringContaining(reason)));
+});
+
+test.each([
+  ["data/wal", "data/wal/1"],
+  ["data/wal/1", "data/wal"],
+])("beside %s, both hosts fail to write %s", async (first, second) => {
+  const results = await onBoth([write(first), write(second)]);
+  expect(results[4]).toEqual({ kind: "failed", error: "io", detail: "data/wal cannot be both a file and a directory" });
+});
+
+test("a reserved file keeps its append position after a rename to itself, and after many other files", async () => {
+  const others = Array.from({ length: 140 }, (_, i) => ["reserve", `data/${i}`, 1]);
+  const results = await onBoth([
+    [["reserve", "data/a", 4], ["rename", "data/a", "data/a"], ...others, ["append", "data/a", BYTES]],
+  ]);
+  expect([...results.at(-1).bytes]).toEqual([1, 2, 3, 0]);
+});
+
+test("a sync of a new directory is enough: both hosts make the directories above it durable", async () => {
+  const operations = write("data/wal/1");
+  expect(simulated([operations, [["readAt", "data/wal/1", 0, 9]]], "nothing").at(-1).bytes).toEqual(BYTES);
+
+  const directory = path.join(root, "durable");
+  // As a process leaves it that crashed before it had synced the parent.
+  fs.mkdirSync(path.join(directory, "data"), { recursive: true });
+  const { fsync } = fs;
+  const synced = [];
+  vi.spyOn(fs, "fsync").mockImplementation((fd, done) => {
+    synced.push(fs.fstatSync(fd).ino);
+    fsync(fd, done);
+  });
+  await real([operations], directory);
+  expect(synced).toEqual(["", "data", "data/wal"].map((each) => fs.statSync(path.join(directory, each)).ino));
+});
+
+test("a power loss brings no file back whose name a directory has taken", () => {
+  const operations = [...write("data/wal"), ["rename", "data/wal", "data/old"], ...write("data/wal/1")];
+  expect(simulated([operations, [["list", "data"]]], "nothing").at(-1).files).toEqual([{ name: "old", size: 3 }]);
+});
