@@ -3,7 +3,7 @@
  * request ({@link Context}).
  *
  * A server is one actor, and so is a client session. Two hosts run them: `sim` and `net`. Only bytes, times and
- * outcomes cross the interface. The host contract is in docs/internals/architecture.md; `test/net/host/contract.test.ts` checks
+ * outcomes cross the interface. The host contract is in docs/simulator/actors.md; `test/net/host/contract.test.ts` checks
  * both hosts against it.
  */
 import type { BufferPool } from "./base/buffer-pool.ts";
@@ -22,9 +22,10 @@ export type Millis = number;
  * A file as a path relative to the volumes the host was given, parts joined by `/`: the first part is the volume,
  * `data` (ZooKeeper's dataDir), `log` (its dataLogDir; the same directory when dataLogDir is not set) or `conf` (where
  * the configuration file lies, for servers whose configuration changes). Example: `log/version-2/log.1`.
+ * An actor of your own may begin a name with any directory: see docs/simulator/actors.md.
  */
 export type FileName = Brand<string, "FileName">;
-/** A directory, spelled like a {@link FileName}. The host makes a volume's `version-2` before the actor starts. */
+/** A directory, spelled like a {@link FileName}. The host makes a volume's `version-2` before a server starts. */
 export type DirectoryName = Brand<string, "DirectoryName">;
 /** `host:port`, IPv6 hosts in brackets. */
 export type Address = Brand<string, "Address">;

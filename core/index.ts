@@ -11,7 +11,7 @@
  * ```
  *
  * An {@link Actor} receives events and asks a {@link Context} for effects. {@link Peer} is a member of an ensemble.
- * docs/internals/architecture.md has the contract that a host must keep.
+ * docs/simulator/actors.md has the contract that a host must keep.
  */
 export type {
   Actor,

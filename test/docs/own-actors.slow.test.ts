@@ -1,4 +1,4 @@
-/** Runs the example in the doc comment of `Simulator`. */
+/** Runs the example in the doc comment of `Simulator`, and the test of examples/primary-backup. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,4 +11,9 @@ test("the example of Simulator prints what its comment says", () => {
   const [{ text }] = blocksOf(source.replace(/^ \* ?/gm, ""));
   const output = execFileSync(process.execPath, ["--input-type=module"], { cwd: ROOT, input: text, encoding: "utf8" });
   expect(output.trimEnd()).toBe(text.split("// ").at(-1));
+});
+
+test("the primary and backup lose a key only with the early reply", () => {
+  const file = join(ROOT, "examples/primary-backup/simulated.test.js");
+  expect(execFileSync(process.execPath, [file], { encoding: "utf8" })).toMatch(/the backup lacks it[^]*pass 2/);
 });

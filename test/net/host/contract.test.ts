@@ -1,5 +1,5 @@
 /**
- * Runs the same tests of the host contract (core/actor.ts, docs/internals/architecture.md) on the simulated and the real host.
+ * Runs the same tests of the host contract (core/actor.ts, docs/simulator/actors.md) on the simulated and the real host.
  * The simulator's results apply to a real machine only if both hosts behave alike.
  */
 import path from "node:path";
