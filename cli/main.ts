@@ -3,7 +3,8 @@
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
 import { addAliases } from "./options/aliases.ts";
-import { SUBCOMMANDS } from "./subcommands.ts";
+import { GROUPS } from "./subcommands.ts";
+import { cite } from "../core/base/manual.ts";
 import { escapeControls } from "../core/base/printable.ts";
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
@@ -27,14 +28,18 @@ const program = new Command("vivarium")
     process.exit(error.exitCode === 0 ? 0 : 2);
   });
 const [, , wanted, topic] = process.argv;
-for (const { name, summary, load } of SUBCOMMANDS) {
-  const command = program.command(name).description(summary);
-  command.copyInheritedSettings(program);
-  command.showHelpAfterError(`(vivarium ${name} --help lists the options)`);
-  if (wanted !== name && (wanted !== "help" || topic !== name)) continue;
-  (await load()).register(command);
-  addAliases(command);
+for (const { heading, commands } of GROUPS) {
+  for (const { name, summary, load } of commands) {
+    const command = program.command(name).description(summary).helpGroup(heading);
+    command.copyInheritedSettings(program);
+    command.showHelpAfterError(`(vivarium ${name} --help lists the options)`);
+    if (wanted !== name && (wanted !== "help" || topic !== name)) continue;
+    (await load()).register(command);
+    addAliases(command);
+  }
 }
+program.commandsGroup("Help:").helpCommand("help [command]", "show the options of a command");
+program.addHelpText("after", `\nTo test Node code in its unit tests, follow ${cite("tutorial")}.`);
 await program.parseAsync();
 
 function packageVersion(): string {

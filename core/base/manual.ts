@@ -8,6 +8,7 @@ export interface Place {
 }
 
 export const TOPICS = {
+  tutorial: { page: "docs/start/tutorial.md" },
   runbooks: { page: "docs/runbooks/README.md" },
   notServing: { page: "docs/runbooks/not-serving.md" },
   refusals: { page: "docs/runbooks/not-serving.md", section: "Members that refuse each other" },

@@ -74,7 +74,9 @@ function variables(root: string): string[] {
 async function commands(program: string, words: string[]): Promise<Surface> {
   const { stdout } = await run(process.execPath, [program, ...words, "--help"]);
   const flags = [...stdout.matchAll(/^ {2}(--?[\w-]+)(?:, (--[\w-]+))?/gm)].flatMap((match) => match.slice(1));
-  const listed = /^Commands:\n((?: .*\n)+)/m.exec(stdout)?.[1]!.match(/(?<=^ {2})(?!help)[a-z-]+/gm) ?? [];
+  // The program's own help has a heading for each group of commands.
+  const section = words.length === 0 ? stdout : /^Commands:\n((?: .*\n)+)/m.exec(stdout)?.[1];
+  const listed = section?.match(/(?<=^ {2})(?!help)[a-z][a-z-]*/gm) ?? [];
   const below = await Promise.all(listed.map((name) => commands(program, [...words, name])));
   return Object.assign({ [["$ vivarium", ...words].join(" ")]: flags.filter(Boolean) }, ...below);
 }
