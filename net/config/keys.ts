@@ -124,7 +124,12 @@ const STORAGE: readonly KeyRow[] = [
   server("fsync.warningthresholdms", "fsyncWarningThreshold", milliseconds(1000), "a slower sync is logged"),
   server("flushDelay", "flushDelay", milliseconds(0), "delay before an fsync, to batch more writes"),
   server("maxBatchSize", "maxBatchSize", integer("transactions", 1000, 1), "maximum transactions per fsync"),
-  server("commitLogCount", "commitLogCount", integer("transactions", 500, 1), "recent transactions kept in memory"),
+  server(
+    "commitLogCount",
+    "commitLogCount",
+    integer("transactions", 500, ANY_NEGATIVE),
+    "recent transactions kept in memory; a value below 500 is raised to 500, as in Apache",
+  ),
   row("snapshot.compression.method", oneOf("none", "gz", "snappy"), "none", "snapshot compression", (d, v) => {
     d.server.snapshotCompression = v;
   }),
