@@ -155,10 +155,11 @@ warm_up() {   # workload side
     load "$w" "$s" 0 "$window" 0 || { why="it failed"; break; }
     echo "$(figure primary_per_s) $(figure server_cpu_us_per_op) $(figure jit_cpu_pct)" >> "$scratch/windows"
     spent=$(awk "BEGIN { print $spent + $(figure window_s) }")
-    why=$(awk -f "$here/steady.awk" "$scratch/windows")
+    why=$(awk -v operations="$W_WARM_OPS" -f "$here/steady.awk" "$scratch/windows")
     holds "$pre - $spent >= 0.5" || break   # a shorter window would be mostly noise
   done
   put "$w" "$s" 0 warm_up_s "$spent"
+  put "$w" "$s" 0 cold $((${#why} > 0))
   [ -z "$why" ] || R[$s,cold]=$why
 }
 memory_run() {   # workload side rep
