@@ -1,16 +1,22 @@
-import type { DirectoryName, DiskOp, FileName } from "./actor.ts";
+import type { ConnId, DirectoryName, DiskOp, FileName } from "./actor.ts";
 import { checkName } from "./file-names.ts";
 import type { NameKind } from "./file-names.ts";
 import { Outbox } from "./outbox.ts";
 
-/** An outbox that refuses an invalid name inside the handler, so that the error has the actor's stack. */
+/** An outbox that refuses an invalid argument inside the handler, so that the error has the actor's stack. */
 export class CheckedOutbox extends Outbox {
+  override send(conn: ConnId, bytes: Uint8Array, start?: number, end?: number): void {
+    checkBytes("send", bytes);
+    super.send(conn, bytes, start, end);
+  }
   override append(file: FileName, bytes: Uint8Array, start?: number, end?: number): void {
     this.check("file", file);
+    checkBytes("append", bytes);
     super.append(file, bytes, start, end);
   }
   override reserve(file: FileName, length: number): void {
     this.check("file", file);
+    checkSize("The length of reserve", length);
     super.reserve(file, length);
   }
   override sync(file: FileName): DiskOp {
@@ -23,6 +29,8 @@ export class CheckedOutbox extends Outbox {
   }
   override readAt(file: FileName, offset: number, length: number): DiskOp {
     this.check("file", file);
+    checkSize("The offset of readAt", offset);
+    if (length !== Infinity) checkSize("The length of readAt", length);
     return super.readAt(file, offset, length);
   }
   override list(directory: DirectoryName): DiskOp {
@@ -40,10 +48,25 @@ export class CheckedOutbox extends Outbox {
   }
   override truncate(file: FileName, length: number): DiskOp {
     this.check("file", file);
+    checkSize("The length of truncate", length);
     return super.truncate(file, length);
   }
 
   protected check(kind: NameKind, name: string): void {
     checkName(kind, name);
   }
+}
+
+/** A string would be copied as zeros, and wider elements as their lowest bytes. A plain array of bytes works. */
+function checkBytes(effect: string, bytes: Uint8Array): void {
+  if (bytes?.BYTES_PER_ELEMENT === 1 || Array.isArray(bytes)) return;
+  const type = Object.prototype.toString.call(bytes).slice("[object ".length, -1);
+  throw new TypeError(`The bytes of ${effect} must be a Uint8Array, not ${type}.`);
+}
+
+/** Node throws for a fraction, outside the handler, and empties a file for a negative or missing length. */
+function checkSize(subject: string, size: number): void {
+  if (Number.isSafeInteger(size) && size >= 0) return;
+  const given = typeof size === "number" ? size : typeof size;
+  throw new RangeError(`${subject} must be an integer of at least 0, not ${given}.`);
 }

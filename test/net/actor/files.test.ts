@@ -137,6 +137,21 @@ test("both hosts say why a name is invalid", async () => {
 });
 
 test.each([
+  [["append", "data/a", "text"], "must be a Uint8Array, not String"],
+  [["append", "data/a", Uint32Array.of(1000)], "not Uint32Array"],
+  [["send", 1, "text"], "The bytes of send"],
+  [["truncate", "data/a"], "must be an integer of at least 0, not undefined"],
+  [["truncate", "data/a", -1], "not -1"],
+  [["reserve", "data/a", 4.5], "not 4.5"],
+  [["readAt", "data/a", 0.5, 1], "The offset of readAt"],
+  [["readAt", "data/a", 0], "The length of readAt"],
+])("both hosts refuse %j, and keep the file", async (invalid, message) => {
+  const results = await onBoth([[["append", "data/a", [...BYTES]], invalid, ["readAt", "data/a", 0, Infinity]]]);
+  expect(results[1]).toContain(message);
+  expect(results[2].bytes).toEqual(BYTES);
+});
+
+test.each([
   ["data/wal", "data/wal/1"],
   ["data/wal/1", "data/wal"],
 ])("beside %s, both hosts fail to write %s", async (first, second) => {
