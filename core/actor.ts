@@ -156,7 +156,8 @@ export interface Context {
 
   /**
    * Stop the process: exit code 0 means it was asked to; others are ZooKeeper's (org.apache.zookeeper.server.ExitCode).
-   * No further event is delivered. What was sent before still goes out if the code is 0.
+   * No further event is delivered. What was sent before still goes out if the code is 0, but bytes that
+   * {@link queued} still counts may be dropped.
    */
   halt(code: number, reason: string): void;
   /** Receives log lines and protocol events. */

@@ -239,7 +239,7 @@ export class Ensemble {
 
   #addServer(options: EnsembleOptions, id: number): void {
     const name = nameOf(id);
-    this.world.addHost({
+    const { disk: serverDisk } = this.world.addHost({
       name,
       boot: (seed, run, myid) => {
         const actor = options.boot(this.configOf(name, this.host(name).disk, false, myid), seed, run, name);
@@ -252,6 +252,7 @@ export class Ensemble {
       ...(options.clockOf && { clock: options.clockOf(this.names.indexOf(name) + 1) }),
       oneVolume: this.oneVolume,
     });
+    serverDisk.directorySyncCovers = "all changes";
   }
 }
 

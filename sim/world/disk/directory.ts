@@ -8,7 +8,8 @@ export interface Move {
   survives?: boolean;
 }
 
-type NameChange = { readonly move?: Move | undefined } & (
+/** `request` is the number of the actor's operation that made it. */
+type NameChange = { readonly move?: Move | undefined; readonly request?: number } & (
   | { readonly kind: "link"; readonly name: string; readonly file: DiskFile }
   | { readonly kind: "unlink"; readonly name: string }
   | { readonly kind: "rename"; readonly from: string; readonly to: string; readonly file: DiskFile }
@@ -24,12 +25,18 @@ export class Directory {
     apply(this.names, change);
     this.#changes.push(change);
   }
-  sync(): void {
+  /** The changes of the requests after `last` stay unsynced. */
+  sync(last: number = Infinity): void {
+    const later: NameChange[] = [];
     for (const change of this.#changes) {
+      if ((change.request ?? 0) > last) {
+        later.push(change);
+        continue;
+      }
       apply(this.#durable, change);
       if (change.move !== undefined) change.move.survives = true;
     }
-    this.#changes = [];
+    this.#changes = later;
   }
 
   /** Removes a name durably, and makes no other change durable. */

@@ -143,6 +143,13 @@ export class Disk implements Subject {
   lostSyncedData = false;
   /** @internal Another process has used it. Only then do servers inspect their files, which would slow every idle run. */
   isShared = false;
+  /**
+   * @internal Which changes of names a directory's sync covers: those requested before it, as the host contract says, or
+   * all that have taken effect. The saved runs of servers replay only with the second.
+   */
+  directorySyncCovers: "earlier requests" | "all changes" = "earlier requests";
+  /** The number of the request that takes effect now. */
+  #executing = 0;
   /** For the running process, on a shared disk. */
   #removals: Removals | undefined;
 
@@ -225,6 +232,7 @@ export class Disk implements Subject {
   }
   /** Gives the empty disk `other` the same content and the same unsynced changes. The caller must crash it next. */
   forkInto(other: Disk): void {
+    other.directorySyncCovers = this.directorySyncCovers;
     const copies = new DefaultMap((file: DiskFile) => file.fork());
     const moves = new DefaultMap((move: Move) => ({ ...move }));
     for (const [path, directory] of this.#directories)
@@ -373,6 +381,7 @@ export class Disk implements Subject {
   }
 
   #execute(request: DiskRequest, number: number): DiskOutcome {
+    this.#executing = number;
     const conflict = this.#conflictOf(request, number);
     if (conflict !== undefined) return this.#refuse(request, number, conflict);
     const fault = this.#faults.take(request);
@@ -390,7 +399,9 @@ export class Disk implements Subject {
       case "syncDirectory":
         if (error !== undefined) return failed(error, request);
         if (this.#removals?.directories.has(request.name)) return failed("missing", request);
-        this.#directory(this.#pathOf(request.name)).sync();
+        this.#directory(this.#pathOf(request.name)).sync(
+          this.directorySyncCovers === "all changes" ? Infinity : number,
+        );
         return SYNCED;
       case "inspect":
         return error === undefined ? this.#share().inspect() : failed(error, request);
@@ -517,11 +528,11 @@ export class Disk implements Subject {
     const source = this.#directory(from.directory);
     const target = this.#directory(to.directory);
     if (source === target) {
-      source.change({ kind: "rename", from: from.name, to: to.name, file });
+      source.change({ kind: "rename", from: from.name, to: to.name, file, request: this.#executing });
     } else {
       const move: Move = {};
-      source.change({ kind: "unlink", name: from.name, move });
-      target.change({ kind: "link", name: to.name, file, move });
+      source.change({ kind: "unlink", name: from.name, move, request: this.#executing });
+      target.change({ kind: "link", name: to.name, file, move, request: this.#executing });
     }
     this.#removals?.onNamed(request.name, undefined);
     this.#removals?.onNamed(request.otherName, file);
@@ -543,7 +554,7 @@ export class Disk implements Subject {
     const before = file.filled;
     if (request.verb === "remove") {
       const place = this.#entryOf(request.name);
-      this.#directory(place.directory).change({ kind: "unlink", name: place.name });
+      this.#directory(place.directory).change({ kind: "unlink", name: place.name, request: this.#executing });
       this.#used -= before;
       return { kind: "removed" };
     }
@@ -563,7 +574,7 @@ export class Disk implements Subject {
       this.#removals.unlinked.set(name, file);
       return file;
     }
-    this.#directory(place.directory).change({ kind: "link", name: place.name, file });
+    this.#directory(place.directory).change({ kind: "link", name: place.name, file, request: this.#executing });
     this.#removals?.onNamed(name, file);
     return file;
   }

@@ -188,3 +188,17 @@ test("a power loss brings no file back whose name a directory has taken", () => 
   const operations = [...write("data/wal"), ["rename", "data/wal", "data/old"], ...write("data/wal/1")];
   expect(simulated([operations, [["list", "data"]]], "nothing").at(-1).files).toEqual([{ name: "old", size: 3 }]);
 });
+
+test.each([
+  [["syncDirectory", "append", "sync"], []],
+  [["append", "syncDirectory", "sync"], ["data/a"]],
+])("a simulated directory sync covers only earlier requests: %j", (verbs, survivors) => {
+  const argumentsOf = { syncDirectory: ["data"], append: ["data/a", BYTES], sync: ["data/a"] };
+  const onStarted = (cx) => verbs.forEach((verb) => cx[verb](...argumentsOf[verb]));
+  const world = new Simulator({ seed: 1 });
+  const host = world.addHost({ name: "host", boot: () => ({ ...idle, onStarted }) });
+  host.start();
+  world.run();
+  host.crash("nothing");
+  expect(host.disk.names()).toEqual(survivors);
+});
