@@ -35,6 +35,7 @@ const SAMPLES: readonly Sample[] = [
 const ORDERS = ["312", "123", "132", "213", "231", "321"];
 const KEPT: Counts = { kept: 20 };
 const LOSS_ACCEPTED = "a loss of data is accepted";
+const APACHE_FILES = ["myid", "version-2", "acceptedEpoch", "currentEpoch", "log.*", "snapshot.*"];
 const DEFAULT_SETTINGS: Settings = { "db.autocreate": true, emptyStartNeedsAllVoters: false };
 
 function prepare(size: number, settings: Settings, kind: ServerKind = "vivarium"): Promise<Deployment> {
@@ -88,6 +89,18 @@ async function emptyAll(site: Deployment): Promise<Backup> {
   return filesOf(site.members[0], onlyDirectory(site.members[0], "old"));
 }
 
+/** Expects that each file is Apache's, or is in the manual's table. A `.tmp` file is about to get its name. */
+function expectOnlyDocumentedFiles(member: Member): void {
+  const [section] = /^### Files that Apache does not have$[^]*?^#/m.exec(readPage("docs/operate/production.md"))!;
+  const cells = section.match(/^\|[^|]+/gm)!.join();
+  const ours = Array.from(cells.matchAll(/`(.+?)`/g), ([, name]) => name);
+  const patterns = [...APACHE_FILES, ...ours].map((name) => name.replaceAll(".", "\\.").replaceAll("*", ".+"));
+  const known = new RegExp(`^(${patterns.join("|")})(\\.tmp)?$`);
+  const files = volumesOf(member).flatMap((volume) => fs.readdirSync(volume, { recursive: true }));
+  expect(files).toContain("version-2/currentEpoch");
+  expect(files.filter((file) => !known.test(path.basename(file)))).toEqual([]);
+}
+
 test("no sample accepts a loss by itself, and nothing in deploy/ creates the file initialize", () => {
   for (const { name, settings } of SAMPLES) {
     expect(settings, name).toMatchObject({ emptyStartNeedsAllVoters: "true" });
@@ -109,6 +122,7 @@ describe.each(sample(AS_SHIPPED))("a new ensemble with the $name settings", ({ s
     await site.serve(first, second, last);
     await expectServedWithoutLoss(site, {});
     for (const { dataDir } of site.members) expect(fs.readdirSync(dataDir)).not.toContain("initialize");
+    for (const member of site.members) expectOnlyDocumentedFiles(member);
   });
 });
 
