@@ -6,6 +6,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { COMMAND, ROOT } from "../support/project.ts";
+import { JAVAC_FLAGS } from "./support/java.ts";
 import { removeDirectory, run, temporaryDirectory } from "./support/processes.ts";
 import { apacheRelease } from "./support/servers.ts";
 import { fullOnly, fullTest, sample, sized } from "../support/size.ts";
@@ -25,7 +26,7 @@ const env = {
 beforeAll(async () => {
   const cwd = path.join(ROOT, "examples/chaos-curator");
   const sources = readdirSync(cwd).filter((name) => name.endsWith(".java"));
-  const { code, output } = await run("javac", ["-proc:none", "-d", directory, ...sources], { cwd, env });
+  const { code, output } = await run("javac", [...JAVAC_FLAGS, "-d", directory, ...sources], { cwd, env });
   expect(code, output).toBe(0);
 });
 afterAll(() => removeDirectory(directory));

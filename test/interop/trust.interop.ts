@@ -11,6 +11,7 @@ import type { ServeConfig } from "../../net/config/file.ts";
 import { StartError } from "../../net/system/start-error.ts";
 import { adminSubject } from "../../net/http/admin-identity.ts";
 import { contextSource, listening } from "../../net/tls/context.ts";
+import { SMALL_JVM } from "../../real/servers/apache.ts";
 import { temporaryDirectory } from "./support/processes.ts";
 import { classPathWith, repositoryPath } from "./support/servers.ts";
 import type { TlsSettings } from "../../net/tls/settings.ts";
@@ -88,6 +89,7 @@ async function admitted(settings: TlsSettings, accepts = (_socket: tls.TLSSocket
 test("with each kind of trust store, Vivarium admits the same TLS clients as Apache", async () => {
   const jars = classPathWith("/usr/share/java/jetty9-util.jar");
   const java = run("java", [
+    ...SMALL_JVM,
     "-cp",
     jars,
     repositoryPath("test/interop/clients/Trust.java"),

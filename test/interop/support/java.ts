@@ -5,6 +5,9 @@ import { Process, run, temporaryDirectory } from "./processes.ts";
 import { classPathWith, repositoryPath } from "./servers.ts";
 import { writeFileSync } from "node:fs";
 
+/** javac ends before the optimizing compiler of its JVM pays off. */
+export const JAVAC_FLAGS: readonly string[] = ["-proc:none", ...SMALL_JVM.map((flag) => `-J${flag}`)];
+
 /** Compiles <folder>/<name>.java and returns the class path to run it with; `jars` beyond ZooKeeper's. */
 export async function compileJava(
   name: string,
@@ -19,7 +22,7 @@ export async function compileJava(
   );
   const classPath = classPathWith(directory, ...jars);
   const source = repositoryPath(folder, `${name}.java`);
-  const { code, output } = await run("javac", ["-proc:none", "-d", directory, "-cp", classPath, source], {
+  const { code, output } = await run("javac", [...JAVAC_FLAGS, "-d", directory, "-cp", classPath, source], {
     timeout: 120_000,
   });
   if (code !== 0) throw new Error(`javac ${name}: ${output}`);

@@ -19,6 +19,9 @@ function build(commit: string, cached: string): void {
   const source = path.join(temporaryDirectory("source"), "source.tar");
   execFileSync("git", ["archive", "--output", source, commit], { cwd: ROOT });
   const checkout = unpack(source);
+  // Its types were checked when it was released.
+  const manifest = path.join(checkout, "package.json");
+  fs.writeFileSync(manifest, fs.readFileSync(manifest, "utf8").replace('"build": "tsc -b', "$& --noCheck"));
   execFileSync("npm", ["run", "build"], { cwd: checkout });
   // A name of its own until it is complete, so that an interrupted or concurrent build leaves no partial release.
   const archive = `${cached}.${process.pid}`;
