@@ -7,7 +7,7 @@ import { Prng } from "../../core/base/prng.ts";
 import { missingVolumes } from "../../sim/explore/missing-volumes.ts";
 import { ProcedureDraft, SAMPLES } from "../../sim/explore/procedure-draft.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
-import { sized } from "../support/size.ts";
+import { sample, sized } from "../support/size.ts";
 
 const THREE = ["server1", "server2", "server3"];
 const SUBSETS = Array.from({ length: 8 }, (_, bits) => THREE.filter((_name, i) => bits & (1 << i)));
@@ -28,7 +28,7 @@ function violationOf(seed: number, unmounted, { config, ensemble }) {
 
 test("with the production sample, no choice of missing volumes loses an acknowledged write", () => {
   for (let round = 0; round < sized(1, 10); round++)
-    for (const [i, unmounted] of EVERY_CHOICE.entries()) {
+    for (const [i, unmounted] of sample([...EVERY_CHOICE.entries()], 3)) {
       const seed = round * EVERY_CHOICE.length + i;
       expect(violationOf(seed, unmounted, SAMPLES.production), JSON.stringify({ seed, unmounted })).toBeUndefined();
     }

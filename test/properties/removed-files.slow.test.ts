@@ -5,7 +5,7 @@ import { tryRecovery } from "../../sim/checkers/recovery-check/trial.ts";
 import { sample, sized } from "../support/size.ts";
 import { BusyServers } from "./removed-files.ts";
 
-const RUNS = { numRuns: sized(15, 1000), seed: Number(process.env["CI_SEED"] ?? 1), endOnFailure: true };
+const RUNS = { numRuns: sized(8, 1000), seed: Number(process.env["CI_SEED"] ?? 1), endOnFailure: true };
 
 const settings = fc.record({
   seed: fc.nat(),
@@ -166,5 +166,5 @@ test.each(sample(["gz", "bak"]))("after the repair, no member needs the logs tha
     for (const host of world.hosts) world.remove(host, (name) => name.endsWith(suffix));
     world.expectRestart();
   });
-  fc.assert(property, { ...RUNS, numRuns: sized(6, 300) });
+  fc.assert(property, { ...RUNS, numRuns: sized(3, 300) });
 });

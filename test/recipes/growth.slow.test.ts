@@ -5,6 +5,7 @@ import * as recipes from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
 import { costOf, times } from "./cost.ts";
 import { LOCKS } from "./holders.ts";
+import { fullOnly } from "../support/size.ts";
 
 const { Counter, DoubleBarrier, GroupMember, PersistentNode, Queue, RegisteredService } = recipes;
 const { Services, Sessions, SharedValue, TreeCache } = recipes;
@@ -104,7 +105,12 @@ async function measure({ before, work }, count) {
 const ORDERS = { linear: 12, between: 30, quadratic: 120, worse: Infinity };
 const orderOf = (factor) => Object.keys(ORDERS).find((order) => factor <= ORDERS[order]);
 
-test.each(Object.entries(WORKLOADS))("growth: %s", async (_, { requests, bytes, ...workload }) => {
+/** Quadratic requests take seconds, so TreeCache stands for them at the short size. */
+const CHECKED = Object.entries(WORKLOADS).flatMap((row) =>
+  row[1].requests === "quadratic" && row[0] !== "TreeCache" ? fullOnly(row) : [row],
+);
+
+test.each(CHECKED)("growth: %s", async (_, { requests, bytes, ...workload }) => {
   const [few, many] = [await measure(workload, 10), await measure(workload, 100)];
   const orders = { requests: orderOf(many.requests / few.requests), bytes: orderOf(many.bytes / few.bytes) };
   expect(Math.min(few.requests, few.bytes)).toBeGreaterThanOrEqual(10);

@@ -88,7 +88,7 @@ test.each(
     expect(removed).toBeGreaterThan(4);
     expect(points.length).toBeGreaterThan(removed);
     const hosts = ["server1", "server2", "server3"].slice(0, voters);
-    for (const [seed, when] of sample([...points.entries()], 5)) {
+    for (const [seed, when] of sample([...points.entries()], 9)) {
       for (const faults of [
         [{ when, fault: { kind: "crash", host: "server1", seed, down: 20 } }],
         hosts.map((host) => ({ when, fault: { kind: "crash", host, seed, down: 20, power: "mixed" } }) as const),

@@ -51,7 +51,7 @@ test.each([undefined, "nothing", "mixed"] as const)(
   (power) => {
     const { points } = run({ faults: corrupt("server1") });
     expect(points.length).toBeGreaterThan(35);
-    for (const [seed, when] of sample([...points.entries()], 4)) {
+    for (const [seed, when] of sample([...points.entries()], 7)) {
       const fault = { kind: "crash", host: "server1", seed, down: 20, ...(power && { power }) } as const;
       const { violation, marks, aside } = run({ faults: [...corrupt("server1"), { when, fault }] });
       expect(violation, JSON.stringify(when)).toBeUndefined();

@@ -5,7 +5,7 @@ import type { Fault, Report, Scenario, Step } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
 import { atEveryEvent, CRASHES, STEP } from "../support/every-point.ts";
 import { faultAt } from "../../sim/faults/records.ts";
-import { sample } from "../support/size.ts";
+import { fullTest, sample } from "../support/size.ts";
 
 const SERVERS = ["server1", "server2", "server3"];
 const budget = { givesUp: [] };
@@ -33,9 +33,9 @@ function restoring(at: readonly string[], more: Partial<Scenario> = {}): Scenari
 const DURING = { from: 499.9, to: 517 };
 
 describe.each([
-  ["a follower", "server1"],
-  ["the leader", "server3"],
-])("a restore from backup that is sent to %s", (_, at) => {
+  ["a follower", "server1", test],
+  ["the leader", "server3", fullTest],
+])("a restore from backup that is sent to %s", (_, at, furtherTest) => {
   test("completes within the time window in which the tests below inject their faults", () => {
     const serving = new Set<string>();
     runScenario(restoring([at]), {
@@ -56,12 +56,12 @@ describe.each([
     expect(restored(reports)).toBeGreaterThan(0);
   });
 
-  test.each(sample([at, "server2"]))("survives a total power loss at each step of %s", (host) => {
+  furtherTest.each(sample([at, "server2"]))("survives a total power loss at each step of %s", (host) => {
     const reports = atEveryEvent(restoring([at]), { host, ...DURING }, CRASHES.powerLoss(SERVERS), { budget });
     expect(reports.length).toBeGreaterThan(40 / STEP);
   });
 
-  test("survives a partition at each step of the restore", () => {
+  furtherTest("survives a partition at each step of the restore", () => {
     const groups = [[at], SERVERS.filter((host) => host !== at)];
     const partition = (nth: number): Fault[] => [{ kind: "partition", groups, oneWay: nth % 3 === 0, lasts: 2500 }];
     const reports = atEveryEvent(restoring([at], { calmAt: 3100 }), { host: at, ...DURING }, partition, { budget });

@@ -4,7 +4,7 @@ import { runScenario } from "../../sim/index.ts";
 import { recordScenario } from "../../viewer/record/scenario.ts";
 import { sample } from "../support/size.ts";
 
-test.each(sample(SCENARIOS, 6).map((entry) => [entry.scenario.name, entry] as const))(
+test.each(sample(SCENARIOS, 12).map((entry) => [entry.scenario.name, entry] as const))(
   "recording scenario %s does not change its run",
   (_, entry) => {
     const mutants = new Set(entry.mutant && [entry.mutant]);

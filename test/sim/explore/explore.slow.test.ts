@@ -40,7 +40,7 @@ test("random fault schedules violate no invariant", () => {
 });
 
 test.each([4, 7])("an unusual ensemble of %i voters elects a leader after any faults, and keeps it", (servers) => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (let seed = 1; seed <= sized(3, 8); seed++) {
     expect(runScenario(drawScenario(seed, { servers })).violation, `seed ${seed}`).toBeUndefined();
   }
 });

@@ -10,7 +10,7 @@ import { CONFORMANCE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import type { Mark } from "../../../sim/run/marks.ts";
 import { formatIneffective } from "../../../sim/timeline/ineffective.ts";
 import { runWithHistory } from "../../support/simulated.ts";
-import { sample, sized } from "../../support/size.ts";
+import { fullOnly, sample, sized } from "../../support/size.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { FOCUSES } from "../../../sim/explore/dense-focuses.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
@@ -84,11 +84,13 @@ const SETTINGS = GROUPS.flatMap((group) =>
 const EFFECTIVE = SETTINGS.filter(([, key]) => key !== "minSessionTimeout");
 // The short size always has the settings of the manual's samples.
 const isOfSamples = ([, key]) => key === "dbAutocreate" || key === "emptyStartNeedsAllVoters";
+/** It takes many runs to find one that these affect. */
+const RARELY_FELT = ["containerMaxPerMinute", "initLimit"];
 const CHECKED = [
   ...sample(
     EFFECTIVE.filter((one) => !isOfSamples(one)),
     4,
-  ),
+  ).flatMap((one) => (RARELY_FELT.includes(one[1]) ? fullOnly(one) : [one])),
   ...EFFECTIVE.filter(isOfSamples),
 ];
 /** Few other runs start on logs without a snapshot. */
@@ -143,8 +145,8 @@ test("a campaign without the planner runs each conformance probe once in 1,000 s
 test("a failure that needed an added, targeted fault is reproduced by its seed and by its file", () => {
   const mutant = "epoch-behind-log-refused";
   const mutants = new Set([mutant] as const);
-  const candidates = seeds(3000).filter((seed) => scenarioOf(seed, {}).about.includes('"join"'));
-  const seed = candidates.find((one) => {
+  const seed = seeds(3000).find((one) => {
+    if (!scenarioOf(one, {}).about.includes('"join"')) return false;
     const { violation, runs } = exploreSeed(one, { mutant });
     return violation !== undefined && runs.length > 1;
   })!;

@@ -52,7 +52,7 @@ test.each([
   ...exceptional.map((one) => [`the strict run of ${one.name}`, { ...one, strict: true }, NONE]),
   ["the probe of damaged files", drawConformance(1, "damage", { servers: 3 }, false), NONE],
   ...sample(planted, 6).map(({ scenario, mutant }) => [`${scenario.name} with ${mutant}`, scenario, new Set([mutant])]),
-  ...Array.from({ length: sized(3, 100) }, (_, i) => [`seed ${i + 1}`, drawScenario(i + 1), NONE]),
+  ...Array.from({ length: sized(1, 100) }, (_, i) => [`seed ${i + 1}`, drawScenario(i + 1), NONE]),
 ])("rewording changes nothing in %s", (_name, scenario, mutants) => {
   const before = conclusionsOf(scenario, mutants);
   rewordAll();

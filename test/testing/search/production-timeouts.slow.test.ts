@@ -16,8 +16,7 @@ muteConsole("warn", "log");
 
 test.each([
   ["as its only write", undefined],
-  ["under a lock", underLock],
-  ...fullOnly(["before it reports its end", withStatus]),
+  ...fullOnly(["under a lock", underLock], ["before it reports its end", withStatus]),
 ])(
   "a job that drops its result %s after 30 s of retries fails, and one that keeps trying passes",
   async (_, around) => {
