@@ -12,6 +12,7 @@ import { directoryForFile } from "../support/file-directory.ts";
 import { BUSY_NODE, oldData, writeOldData } from "../support/old-data.ts";
 import { COMMAND } from "../support/project.ts";
 import { until } from "../support/until.ts";
+import { fullOnly } from "../support/size.ts";
 
 const PROGRAM = process.env["INTEROP_PROGRAM"] ?? COMMAND;
 const FEW = 60;
@@ -67,10 +68,10 @@ test.each([
   ["doctor CFG", "snapshots that are cut short", 0],
   ["data verify CFG", "intact data", 0],
   ["data purge CFG -n 3", "intact data", 0],
-  [`data history CFG ${BUSY_NODE}`, "intact data", 0],
+  ...fullOnly([`data history CFG ${BUSY_NODE}`, "intact data", 0]),
   [`data history CFG ${BUSY_NODE}`, "every other log", 0],
   ["data export CFG / --at 0x1", "every other log", 1],
-  ["data export CFG /", "snapshots whose digests the logs contradict", 1],
+  ...fullOnly(["data export CFG /", "snapshots whose digests the logs contradict", 1]),
 ])("%s is linear in the number of files, with %s", async (command, change, exitCode) => {
   await expectLinear(async (age, env) => {
     const dataDir = newDirectory();
@@ -106,12 +107,12 @@ async function join(age, env, config = {}) {
   return fs.readdirSync(path.join(member.dataDir, "version-2"));
 }
 
-test.each([
-  ["a SNAP", {}],
-  ["a purge", { "autopurge.purgeInterval": 1 }],
-])("a start with %s is linear in the number of files", async (_, config) => {
-  await expectLinear((age, env) => join(age, env, config));
-});
+test.each([["a SNAP", {}], ...fullOnly(["a purge", { "autopurge.purgeInterval": 1 }])])(
+  "a start with %s is linear in the number of files",
+  async (_, config) => {
+    await expectLinear((age, env) => join(age, env, config));
+  },
+);
 
 test("a member joins although its old logs take longer than initLimit, and keeps each of them once", async () => {
   const slowDisk = path.join(root, "slow-disk.cjs");

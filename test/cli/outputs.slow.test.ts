@@ -11,6 +11,7 @@ import { directoryForFile } from "../support/file-directory.ts";
 import { runVivarium } from "../support/launch.ts";
 import { COMMAND, ROOT } from "../support/project.ts";
 import { OUTPUTS } from "./outputs.ts";
+import { fullOnly, sized } from "../support/size.ts";
 
 const MINE = JSON.stringify({ phases: [], clients: [{ steps: [{ at: 300, op: "create", path: "/a" }] }] });
 const root = directoryForFile("vivarium-outputs-");
@@ -41,10 +42,12 @@ test.each(OUTPUTS)("%s: `%s` keeps %j", async (_flag, line, files, message) => {
   expect(stdout + stderr).toMatch(message);
 });
 
-test.each(["--save s.json --history h.json --html p.html", "--history h.edn", "--junit j.xml"])(
+test.each(["--save s.json --history h.json --html p.html", ...fullOnly("--history h.edn"), "--junit j.xml"])(
   "replay %s replaces its earlier output",
   (flags) => {
-    for (const what of ["a.json", "two-leaders"]) expect(run(`replay ${what} ${flags}`).status).toBe(0);
+    write("b.json", MINE.replace("/a", "/b"));
+    for (const what of ["a.json", sized("b.json", "two-leaders")])
+      expect(run(`replay ${what} ${flags}`).status).toBe(0);
   },
 );
 
@@ -121,11 +124,12 @@ test("replay --save keeps a copy of a saved scenario whose values were edited", 
 });
 
 test("replay --save keeps a copy of a failure's record, unless it writes the same again", () => {
-  const failing = "replay two-leaders -m commit-without-quorum --save f.json";
+  const what = sized("a.json", "two-leaders");
+  const failing = `replay ${what} -m commit-without-quorum --save f.json`;
   expect([copiesOf(failing), copiesOf(failing)]).toEqual([[], []]);
   const failure = read("f.json");
-  expect(run("replay two-leaders --real --transcript --save f.json").status).toBe(2);
-  expect(copiesOf("replay two-leaders --save f.json")).toEqual([failure]);
+  expect(run(`replay ${what} --real --transcript --save f.json`).status).toBe(2);
+  expect(copiesOf(`replay ${what} --save f.json`)).toEqual([failure]);
 });
 
 test("shrink keeps a copy of its earlier test whose values were edited", () => {

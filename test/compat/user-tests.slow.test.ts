@@ -5,14 +5,12 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { fullTest, sized } from "../support/size.ts";
+import { fullTest, sample, sized } from "../support/size.ts";
 import { userProject } from "../support/user-project.ts";
 
 const FOLDER = path.join(import.meta.dirname, "fixtures/user-tests");
 const ALL = fs.readdirSync(FOLDER).filter((name) => name.endsWith(".test.mjs"));
-const FEW = ["timed-fallback-to-default", "timed-leader-within-30-seconds", "timed-lease-outlives-its-job"].map(
-  (name) => `${name}.test.mjs`,
-);
+const FEW = ["timed-fallback-to-default", "timed-leader-within-30-seconds"].map((name) => `${name}.test.mjs`);
 const { write, node } = userProject();
 
 function outputOf(file, code, edit = (text) => text) {
@@ -36,9 +34,9 @@ fullTest.each(ALL)("%s passes for Apache's servers too", (name) => {
 
 /** The failure of each. The first six pass on 0.8.0. */
 const FAULTY = [
+  ["upload-false-ack", "test fails: the body returned false"],
   ["election-standalone", "two leaders"],
   ["outbox-drops-event", "test fails: AssertionError"],
-  ["upload-false-ack", "test fails: the body returned false"],
   ["allowlist-overwritten", "test fails: AssertionError"],
   ["requeue-reorders", "the ledger has no gap"],
   ["shards-claim-all", "one owner"],
@@ -48,7 +46,7 @@ const FAULTY = [
   ["tickets-repeat-last", "tickets: No order"],
 ];
 
-test.each(sized(FAULTY.slice(0, 3), FAULTY))("the faulty %s fails", (name, failure) => {
+test.each(sample(FAULTY))("the faulty %s fails", (name, failure) => {
   expect(outputOf(`../faulty-user-tests/${name}.test.mjs`, 1)).toContain(`SimulationError: ${failure}`);
 });
 

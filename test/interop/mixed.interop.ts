@@ -9,7 +9,7 @@ import { until } from "../support/until.ts";
 import { RawClient } from "./support/raw-client.ts";
 import type { ServerKind } from "./support/servers.ts";
 import { expectSyncsAndRefusals } from "./support/syncs.ts";
-import { fullOnly, fullTest, sample } from "../support/size.ts";
+import { fullOnly, fullTest, sample, sized } from "../support/size.ts";
 
 const V: ServerKind = "vivarium";
 const A: ServerKind = "apache";
@@ -81,7 +81,7 @@ test.each([
   load = await Load.start(ensemble!, { seed: 1 });
   await verify();
   const led = new Set<ServerKind>();
-  for (let i = 0; i < 2; i++) {
+  for (let i = 0; i < sized(1, 2); i++) {
     const leader = await ensemble!.awaitLeader(TIMEOUT);
     led.add(leader.kind);
     await leader.kill();

@@ -20,7 +20,7 @@ import { testWith } from "../support/features.ts";
 import { Inbox } from "../support/inbox.ts";
 import { COMMAND } from "../support/project.ts";
 import { connectFrame, readBody, requestFrame } from "../support/raw-client.ts";
-import { sized } from "../support/size.ts";
+import { fullOnly, sized } from "../support/size.ts";
 import { filesOf } from "./changed-files.ts";
 import { Site, certificate, eventually, leaderFirst, threeSites } from "./site.ts";
 
@@ -97,10 +97,7 @@ function* snapshotValues(file) {
     if (bytes.includes(path)) yield { path, data: new Reader(bytes, bytes.indexOf(path) + path.length).buffer() };
 }
 
-testWith("POSIX signals").each([
-  ["without TLS", undefined],
-  ["with TLS", CLIENT_TLS],
-])(
+testWith("POSIX signals").each([["without TLS", undefined], ...fullOnly(["with TLS", CLIENT_TLS])])(
   "values of 1 B to 1 MB survive slow readers and a paused and killed follower, %s",
   { timeout: 600_000 },
   async (_, secure) => {

@@ -19,6 +19,7 @@ import {
   withNodes,
 } from "./changed-files.ts";
 import { ADMIN, eventually, leaderFirst, startThree } from "./site.ts";
+import { fullOnly } from "../support/size.ts";
 
 const snapshotsOf = (site) => filesOf(site, "snapshot.").filter((file) => /\.[0-9a-f]+$/.test(file));
 const spare = (site, file) => site.path(path.basename(file));
@@ -80,7 +81,7 @@ const JOBS = [
     costs: "nothing",
     run: (site) => replace(snapshotsOf(site).at(-1)),
   },
-  { name: "a cleaner of empty files", costs: "a delay", run: (site) => removeBelow(site, 1) },
+  ...fullOnly({ name: "a cleaner of empty files", costs: "a delay", run: (site) => removeBelow(site, 1) }),
   { name: "a cleaner of small files", costs: "a delay", run: (site) => removeBelow(site, 300) },
   {
     name: "a cleaner beside an old snapshot",

@@ -8,7 +8,7 @@ import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { copyOfRepository, must, npmStart, projectWith, reachable, reuseBuild, ROOT, run } from "./checkout.ts";
 import type { Done } from "./checkout.ts";
-import { fullTest, sized } from "../support/size.ts";
+import { fullOnly, fullTest, sized } from "../support/size.ts";
 import { JEST_RUN, PAGE, printedFile, TYPED_TEST } from "../docs/jest-example.ts";
 
 interface Packed {
@@ -282,28 +282,31 @@ export async function use(): Promise<void> {
 export const code = (error: unknown): number => (error instanceof StartError ? error.exitCode : 0);
 `;
 
-test.each(["nodenext", "bundler"])("the types compile in a strict project with %s resolution", (resolution) => {
-  writeFileSync(path.join(project, "portable.ts"), PORTABLE);
-  writeFileSync(path.join(project, "glass.ts"), GLASS);
-  writeFileSync(path.join(project, "node.ts"), ON_NODE);
-  const strict = ["--strict", "--exactOptionalPropertyTypes", "--target", "es2023", "--noEmit"];
-  const modules =
-    resolution === "nodenext" ? ["--module", "nodenext"] : ["--module", "esnext", "--moduleResolution", "bundler"];
-  const tsc = (...rest: readonly string[]): Done =>
-    run(
-      project,
-      "node",
-      path.join(ROOT, "node_modules/typescript/bin/tsc"),
-      ...strict,
-      ...modules,
-      "--skipLibCheck",
-      "false",
-      ...rest,
-    );
-  must(tsc("--lib", "es2023", "--types", "", "portable.ts"));
-  must(tsc("--lib", "es2023,dom", "--types", "", "glass.ts"));
-  must(tsc("--lib", "es2023", "--typeRoots", path.join(ROOT, "node_modules/@types"), "--types", "node", "node.ts"));
-});
+test.each(["nodenext", ...fullOnly("bundler")])(
+  "the types compile in a strict project with %s resolution",
+  (resolution) => {
+    writeFileSync(path.join(project, "portable.ts"), PORTABLE);
+    writeFileSync(path.join(project, "glass.ts"), GLASS);
+    writeFileSync(path.join(project, "node.ts"), ON_NODE);
+    const strict = ["--strict", "--exactOptionalPropertyTypes", "--target", "es2023", "--noEmit"];
+    const modules =
+      resolution === "nodenext" ? ["--module", "nodenext"] : ["--module", "esnext", "--moduleResolution", "bundler"];
+    const tsc = (...rest: readonly string[]): Done =>
+      run(
+        project,
+        "node",
+        path.join(ROOT, "node_modules/typescript/bin/tsc"),
+        ...strict,
+        ...modules,
+        "--skipLibCheck",
+        "false",
+        ...rest,
+      );
+    must(tsc("--lib", "es2023", "--types", "", "portable.ts"));
+    must(tsc("--lib", "es2023,dom", "--types", "", "glass.ts"));
+    must(tsc("--lib", "es2023", "--typeRoots", path.join(ROOT, "node_modules/@types"), "--types", "node", "node.ts"));
+  },
+);
 
 fullTest("the manual's Jest test works in a new project, also as TypeScript", { timeout: 400_000 }, () => {
   const place = projectWith(path.join(checkout, packed.filename));
