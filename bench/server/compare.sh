@@ -159,7 +159,7 @@ warm_up() {   # workload side
     holds "$pre - $spent >= 0.5" || break   # a shorter window would be mostly noise
   done
   put "$w" "$s" 0 warm_up_s "$spent"
-  put "$w" "$s" 0 cold $((${#why} > 0))
+  put "$w" "$s" 0 warm_up_cut $((${#why} > 0))
   [ -z "$why" ] || R[$s,cold]=$why
 }
 memory_run() {   # workload side rep
