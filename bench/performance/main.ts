@@ -1,0 +1,84 @@
+/** `npm run bench:performance`: measures, and writes the tables and the chart of docs/reference/performance.md. */
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { script } from "../../test/support/script.ts";
+import { drawChart, pointsOf, RATES, workloadAt } from "./chart.ts";
+import { Figures } from "./figures.ts";
+import { formatTable, WORKLOADS } from "./table.ts";
+
+const PAGE = "docs/reference/performance.md";
+const CHART = "docs/images/latency.svg";
+const SAVED = ".vivarium/performance";
+/** Written last, so it marks a complete run. */
+const MACHINE = `${SAVED}/machine.txt`;
+/** The limits of the warm-up, for Apache and for Vivarium, keep the command within 45 minutes. */
+const METHOD = ["-n", "3", "-k", "5", "-s", "2", "-u", "0.3", "-W", "50,30"];
+const BEFORE_CHART = "X5";
+
+const command = script("bench:performance", `measures against Apache for up to 45 minutes, and writes ${PAGE}`)
+  .option("--saved", `measure nothing, and use the last run's figures in ${SAVED}`)
+  .parse();
+process.chdir(path.join(import.meta.dirname, "../.."));
+
+if (command.opts<{ saved?: true }>().saved === undefined) measureAll();
+else if (!existsSync(MACHINE)) command.error(`error: ${SAVED} has no complete run`);
+writePage();
+
+function measureAll(): void {
+  // Fails now, and not after the measurement, if the plotting library cannot be installed.
+  drawChart([]);
+  rmSync(SAVED, { recursive: true, force: true });
+  mkdirSync(SAVED, { recursive: true });
+  const workloads = Object.keys(WORKLOADS);
+  // The highest load comes first, because it warms the servers up soonest.
+  const loads = RATES.toReversed().map(workloadAt);
+  measure("plain", ["-w", workloads.toSpliced(workloads.indexOf(BEFORE_CHART) + 1, 0, ...loads).join()]);
+  measure("tls", ["-w", workloads.join(), "-t"]);
+  writeFileSync(MACHINE, describeMachine());
+}
+
+function measure(name: string, options: readonly string[]): void {
+  const file = path.resolve(SAVED, `${name}.tsv`);
+  const { status } = spawnSync("bash", ["bench/server/run.sh", ...METHOD, ...options, "-o", file], {
+    stdio: "inherit",
+  });
+  if (status === 0) return;
+  console.error(`The measurement failed, so ${PAGE} is unchanged.`);
+  process.exit(status ?? 1);
+}
+
+function describeMachine(): string {
+  const output = (program: string, ...words: string[]): string => execFileSync(program, words, { encoding: "utf8" });
+  const node = output(process.env["NODE"] ?? "node", "-p", "process.versions.node").trim();
+  const java = process.env["JAVA"] ?? "java";
+  const classPath = output("bench/server/apache-ensemble.sh", "class-path").trim();
+  const versionIn = (text: string): string => /\d+(\.\d+)*/.exec(text)?.[0] ?? text;
+  const apache = versionIn(output(java, "-cp", classPath, "org.apache.zookeeper.Version"));
+  return [
+    `Vivarium ran on Node ${node}, and Apache ZooKeeper ${apache} on Java ${versionIn(output(java, "--version"))}.`,
+    `**Three servers and the load generator shared ${os.availableParallelism()} cores** (${os.cpus()[0]?.model}) and one disk.`,
+  ].join("\n");
+}
+
+function writePage(): void {
+  const figuresOf = (name: string): Figures => new Figures(readFileSync(`${SAVED}/${name}.tsv`, "utf8"));
+  const plain = figuresOf("plain");
+  const sections = {
+    machine: readFileSync(MACHINE, "utf8"),
+    plain: formatTable(plain),
+    tls: formatTable(figuresOf("tls")),
+  };
+  let page = readFileSync(PAGE, "utf8");
+  for (const [name, text] of Object.entries(sections)) {
+    const section = new RegExp(`(?<=<!-- measured: ${name} -->)[^]*?(?=<!-- /measured -->)`);
+    if (!section.test(page))
+      throw new Error(`${PAGE} lacks the comment "measured: ${name}". Add it, and pass --saved.`);
+    page = page.replace(section, () => `\n\n${text}\n\n`);
+  }
+  writeFileSync(CHART, drawChart(pointsOf(plain)));
+  writeFileSync(PAGE, page);
+  execFileSync("npx", ["oxfmt", PAGE]);
+  console.log(`Wrote ${PAGE} and ${CHART}. Check that the README's claims still hold.`);
+}
