@@ -13,11 +13,11 @@ const CHART = "docs/images/latency.svg";
 const SAVED = ".vivarium/performance";
 /** Written last, so it marks a complete run. */
 const MACHINE = `${SAVED}/machine.txt`;
-/** The limits of the warm-up, for Apache and for Vivarium, keep the command within 45 minutes. */
-const METHOD = ["-n", "3", "-k", "5", "-s", "2", "-u", "0.3", "-W", "50,30"];
+/** -W limits the warm-up of Apache and of Vivarium. Most workloads are steady much sooner. */
+const METHOD = ["-n", "3", "-k", "5", "-s", "2", "-u", "0.3", "-W", "90,40"];
 const BEFORE_CHART = "X5";
 
-const command = script("bench:performance", `measures against Apache for up to 45 minutes, and writes ${PAGE}`)
+const command = script("bench:performance", `measures against Apache for about 35 minutes, and writes ${PAGE}`)
   .option("--saved", `measure nothing, and use the last run's figures in ${SAVED}`)
   .parse();
 process.chdir(path.join(import.meta.dirname, "../.."));

@@ -27,7 +27,7 @@ workload() {
         W_ARGS="--sessions 16 --depth 64 --value 100 --nodes 100 --mix create=100 $POKE" ;;
     # With TLS, each window of the warm-up begins with 1,000 handshakes.
     W6) W_DESC="watch fan-out, 1 writer, 1000 watchers of one node, one-shot"
-        W_ARGS="--watchers 1000 --watch-nodes 1 --value 100 $POKE" W_UNIT=notifications W_WARM_MAX=${tls:+8} ;;
+        W_ARGS="--watchers 1000 --watch-nodes 1 --value 100 $POKE" W_UNIT=notifications W_WARM_MAX=${tls:+30} ;;
     W7) local storm=2000
         [ -z "${tls:-}" ] || storm=200
         W_DESC="connect storm, open then close $storm sessions, 32 at a time"
@@ -54,11 +54,11 @@ workload() {
         W_ARGS="--sessions 6 --depth 4 --value 204800 --nodes 50 --mix read=100" ;;
     # No log is purged, and each server writes gigabytes in a minute.
     X7) W_DESC="write 200 KiB, 6 sessions, depth 4"
-        W_ARGS="--sessions 6 --depth 4 --value 204800 --nodes 50 --mix write=100 $POKE" W_WARM_MAX=20 W_WARM_OPS=4000 ;;
+        W_ARGS="--sessions 6 --depth 4 --value 204800 --nodes 50 --mix write=100 $POKE" W_WARM_MAX=30 W_WARM_OPS=4000 ;;
     X8) W_DESC="getChildren of 5,000 names, 6 sessions, depth 4"
         W_ARGS="--sessions 6 --depth 4 --value 0 --nodes 5000 --mix children=100" ;;
     X9) W_DESC="write 16 B to 400 KiB, 6 sessions, depth 4"
-        W_ARGS="--sessions 6 --depth 4 --value-min 16 --value 409600 --nodes 50 --mix write=100 $POKE" W_WARM_MAX=20 W_WARM_OPS=4000 ;;
+        W_ARGS="--sessions 6 --depth 4 --value-min 16 --value 409600 --nodes 50 --mix write=100 $POKE" W_WARM_MAX=30 W_WARM_OPS=4000 ;;
     X10) W_DESC="sync, then read 100 B, at the leader, 1 session, depth 1"
         W_ARGS="--sessions 1 --depth 1 --value 100 --nodes 1000 --mix syncread=100 $POKE" W_ROLE=leader ;;
     X11) W_DESC="sync, then read 100 B, at a follower, 1 session, depth 1"
