@@ -93,7 +93,7 @@ export class FastLeaderElection implements Algorithm {
     this.#staleCandidacy = new StaleCandidacy(); // +
     this.round = Math.min(this.round + 1, ROUND_MAX); // + messenger.ts
     this.proposal = this.own = this.initialVote();
-    this.demotion = new Demotion(this.#election); // +
+    this.demotion.onNewRound(); // +
     this.#splitVote = new SplitVote(); // +
     this.#missingHistory = new MissingHistory(); // +
     this.#reconfigRound = new ReconfigRound(); // +
@@ -196,7 +196,7 @@ export class FastLeaderElection implements Algorithm {
   joinRound(cx: Context, round: number): void {
     invariant(round > this.round, "a server joins only a later round");
     this.round = round;
-    this.demotion = new Demotion(this.#election); // +
+    this.demotion.onNewRound(); // +
     if (!this.#host.view.pending) return; // + reconfig-rounds, to the end
     this.#reconfigRound = new ReconfigRound();
     this.#timeout = this.#host.ensemble.minNotificationInterval;
@@ -242,6 +242,7 @@ export class FastLeaderElection implements Algorithm {
   decide(cx: Context, { leader, zxid, round, peerEpoch }: Vote): void {
     invariant(leader >= 0, "an election ends with a server as its leader");
     this.round = round;
+    this.demotion = new Demotion(this.#election); // +
     this.#election.onDecided(cx, { leader, zxid, round, peerEpoch });
   }
 

@@ -18,6 +18,11 @@ export class Demotion {
     this.#election = election;
   }
 
+  /** {@link attemptsMax} stays until a decision, because the rounds of a reconfig are too short to raise it enough. */
+  onNewRound(): void {
+    this.rejected = new Set();
+  }
+
   /** Whether `vote` beats `than`. A demoted candidate loses only to one with a history as recent as `own`. */
   isBetter(vote: Vote, than: Vote, own: Vote): boolean {
     const { view } = this.#election.host;

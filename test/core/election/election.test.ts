@@ -531,6 +531,19 @@ test.each([
   expect(votesWithin(server, 200).at(-1)).toEqual([200, leader]);
 });
 
+test.each([
+  ["another voter", undefined],
+  ["this voter too", configOf([1, 2, 3], [], "version=1")],
+])("split vote: a voter returns to a failed leader although %s ends each round early", (_, pending) => {
+  const host = { failedAttempts: (id) => (id === 3 ? 20 : 0) };
+  const server = lookingServer({ pending, host });
+  for (let round = 1; round <= 40 && server.elected.length === 0; round++) {
+    server.say(3, { leader: 3, round });
+    server.pass(700);
+  }
+  expect(server.elected).toMatchObject([{ leader: 3 }]);
+});
+
 test("split vote: a voter does not choose again while a quorum agrees with it", () => {
   const server = lookingServer({ config: FIVE });
   server.pass(100);

@@ -18,6 +18,15 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "handover-drops-the-report-of-a-new-voter": {
     bug: patch("R4", "core/server/peer/lifecycle.js", "joined.hasNews = «true»", "this.rejoin.joined.hasNews"),
   },
+  // The damaged third voter is reachable, so the failed leader is demoted. Short rounds must not keep it so.
+  "voter-demotes-the-only-leader-during-a-reconfig": {
+    bug: patch(
+      "L1",
+      "core/election/additions/demotion.js",
+      "this.rejected = «new Set()»",
+      "(this.attemptsMax = 1, new Set())",
+    ),
+  },
   // A member that follows for a repair has accepted no loss, so the leader records none.
   "restarted-leader-is-named-by-a-damaged-follower": {
     bug: patch("R5", "core/server/data-loss/loss-report.js", "|| «hasJumped»", "true"),
