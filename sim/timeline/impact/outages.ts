@@ -94,7 +94,9 @@ class Outages {
       this.#withoutQuorum ??= { since: at, worst: state };
       if (state === "absent") this.#withoutQuorum.worst = state;
     } else if (this.#withoutQuorum !== undefined) {
-      this.#add(this.#withoutQuorum.since, at);
+      const { since, worst } = this.#withoutQuorum;
+      const isOnlySlow = worst === "delayed" && this.#writes.haveOutlasted(at) && !this.#failsWrites(since, at);
+      if (!isOnlySlow) this.#add(since, at);
       this.#withoutQuorum = undefined;
     }
   }

@@ -20,6 +20,11 @@ export class StalledWrites {
     this.#answered = calls.filter(({ request, answered }) => isWrite(request) && answered !== Infinity);
   }
 
+  /** A write that was waiting at the end of a stall got its answer. */
+  haveOutlasted(until: Micros): boolean {
+    return this.#answered.some(({ asked, answered }) => asked < until && answered >= until);
+  }
+
   /** A write failed after `limit` in this period without a commit, and none from its beginning got an answer after it. */
   haveFailed(from: Micros, until: Micros, limit: Micros): boolean {
     if (until - from < limit) return false;

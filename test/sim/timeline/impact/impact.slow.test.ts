@@ -45,6 +45,13 @@ test.each([
   ["a stalled leader", [{ ...stall("server3"), kind: "slowProcess" }], {}, [[1, 4]]],
   ["followers that commit without the leader's disk", [stall("server3")], { clients: [writer] }, []],
   ["two stalled disks", [stall("server1"), stall("server3")], {}, [[1, 4]]],
+  ["a write that outlasts stalled disks", [stall("servers")], { clients: [writer] }, []],
+  [
+    "a write that fails on stalled disks",
+    [stall("servers")],
+    { clients: [{ ...writer, library: true, requestTimeout: 1000 }] },
+    [[1, 4.5]],
+  ],
   ["a delayed proposal", [slowLink("server1"), slowLink("server2")], { clients: [writer] }, []],
   [
     "disks that are slow until a write fails",
