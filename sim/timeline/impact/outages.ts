@@ -41,9 +41,12 @@ export function outagesOf(
     else outages.on(one);
     if (all[i + 1]?.at !== one.at) outages.checkQuorum(one.at);
   }
-  // The wait for the first leader is no outage, unless a fault falls into it.
+  // The wait for the first leader is no outage, unless a fault falls into it, or the run gives up on it.
   const firstFaultAt = strikes.find(({ at, fault }) => at < end && fault.kind !== "heal")?.at ?? Infinity;
-  return outages.finish(end).filter(({ from, until }) => from > 0 || firstFaultAt < until);
+  const isPastCalm = end > scenario.calmAt * MICROS_PER_MILLI;
+  return outages
+    .finish(end)
+    .filter(({ from, until }) => from > 0 || firstFaultAt < until || (until === Infinity && isPastCalm));
 }
 
 class Outages {

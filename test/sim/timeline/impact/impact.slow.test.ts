@@ -215,6 +215,13 @@ test("steps that are overdue when a violation ends the run still wait", () => {
   expect(impact).toContain("1 of 1 write waited for 4 s, and 1 of them had no result at the end.");
 });
 
+test("a first election that outlasts the scenario is an outage, even without a fault", () => {
+  // The default election timers are too short for this latency.
+  const { measured, report } = timelineOf(scenario({ network: { latency: [400_000, 400_000] } }));
+  expect(report.violation?.invariant).toBe("L1");
+  expect(measured.outages).toEqual([{ at: 0, lasted: measured.until, ended: false }]);
+});
+
 test("the page's strip has the impact's figures", () => {
   const steps = [{ at: 500, op: "setData", path: "/", repeat: { times: 10, every: 400 } }];
   const faults = [
