@@ -1,17 +1,24 @@
-import type { ConnId, DirectoryName, DiskOp, FileName } from "./actor.ts";
+import type { Address, ConnId, DirectoryName, DiskOp, FileName } from "./actor.ts";
 import { checkName } from "./file-names.ts";
 import type { NameKind } from "./file-names.ts";
 import { Outbox } from "./outbox.ts";
 
 /** An outbox that refuses an invalid argument inside the handler, so that the error has the actor's stack. */
 export class CheckedOutbox extends Outbox {
+  /** A missing address is let through, because both hosts answer it with `onClosed`. */
+  override connect(to: Address): ConnId {
+    if (typeof to === "string" || to === undefined) return super.connect(to);
+    throw new TypeError(`An address must be a string such as "host:7000", not ${typeof to}.`);
+  }
   override send(conn: ConnId, bytes: Uint8Array, start?: number, end?: number): void {
     checkBytes("send", bytes);
+    checkBounds("send", start, end);
     super.send(conn, bytes, start, end);
   }
   override append(file: FileName, bytes: Uint8Array, start?: number, end?: number): void {
     this.check("file", file);
     checkBytes("append", bytes);
+    checkBounds("append", start, end);
     super.append(file, bytes, start, end);
   }
   override reserve(file: FileName, length: number): void {
@@ -62,6 +69,12 @@ function checkBytes(effect: string, bytes: Uint8Array): void {
   if (bytes?.BYTES_PER_ELEMENT === 1 || Array.isArray(bytes)) return;
   const type = Object.prototype.toString.call(bytes).slice("[object ".length, -1);
   throw new TypeError(`The bytes of ${effect} must be a Uint8Array, not ${type}.`);
+}
+
+/** A fraction would shift the bytes of the event's later effects. */
+function checkBounds(effect: string, start = 0, end = 0): void {
+  const bound = start % 1 === 0 ? end : start;
+  if (bound % 1 !== 0) throw new RangeError(`The bounds of ${effect} must be integers, not ${bound}.`);
 }
 
 /** Node throws for a fraction, outside the handler, and empties a file for a negative or missing length. */
