@@ -198,7 +198,7 @@ export class Disk {
   }
 
   syncDirectory(op: DiskOp, directory: DirectoryName): void {
-    this.#exclusivelyOn(directory, this.#busyIn(directory), (finish) => {
+    this.#exclusivelyOn(directory, this.#queuesFor(directory), (finish) => {
       this.#syncNames(directory, (error) => {
         finish(() => (error ? this.#failed(op, error) : this.#done(op, SYNCED)));
       });
@@ -227,7 +227,7 @@ export class Disk {
   }
 
   list(op: DiskOp, directory: DirectoryName): void {
-    this.#exclusively(this.#busyIn(directory), (finish) => {
+    this.#exclusively(this.#queuesFor(directory), (finish) => {
       const listed = (error: NodeJS.ErrnoException | undefined, files: FileEntry[]): void =>
         finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
       if (this.#volumes.tree !== undefined) return this.#volumes.tree.list(directory, listed);
@@ -721,6 +721,13 @@ export class Disk {
         });
       });
     });
+  }
+
+  /** For a user's actor, a directory has a queue of its own, so that its operations complete in order, as if simulated. */
+  #queuesFor(directory: DirectoryName): OpenFile[] {
+    const queues = this.#busyIn(directory);
+    if (this.#volumes.tree !== undefined) queues.push(this.#file(directory as string as FileName));
+    return queues;
   }
 
   #busyIn(directory: DirectoryName): OpenFile[] {

@@ -205,3 +205,20 @@ test.each([
   host.crash("nothing");
   expect(host.disk.names()).toEqual(survivors);
 });
+
+test("on both hosts, the operations on one directory complete in order", async () => {
+  function boot() {
+    const done = [];
+    return {
+      ...idle,
+      onStarted: (cx) => ["syncDirectory", "list"].forEach((verb) => cx[verb]("data")),
+      onDiskDone: (cx, _op, { kind }) => done.push(kind) === 2 && cx.halt(0, done.join()),
+    };
+  }
+  const world = new Simulator({ seed: 1 });
+  world.addHost({ name: "host", boot }).start();
+  world.run();
+  expect(world.host("host").exit.reason).toBe("synced,listed");
+  const running = await startActor(boot(), { directory: path.join(root, "ordered") });
+  expect((await running.ended).reason).toBe("synced,listed");
+});
