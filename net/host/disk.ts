@@ -103,7 +103,7 @@ const FIRST_BYTES = 64;
 const WRITE_BUFFER = 64 * 1024;
 /** The log's next batch begins in a buffer that would hold the last one, up to this size, so that it seldom grows. */
 const EXPECTED_BATCH_MAX = 4 * 1024 * 1024;
-/** The append position is remembered for this many closed files. Appends to any other go to its end. */
+/** The append position is remembered for this many closed files. A server's appends to any other go to its end. */
 const POSITIONS_KEPT = 128;
 const TXN_LOG_PREFIX = "log/version-2/log.";
 const SYNCED: DiskOutcome = { kind: "synced" };
@@ -130,6 +130,8 @@ export class Disk {
   readonly #drained: Set<OpenFile> = new Set();
   /** Closed files with an append position, the longest unused first. */
   readonly #closed: Set<OpenFile> = new Set();
+  /** Of the files that {@link Disk.#closed} has no room for. A user's actor may append to any that it has reserved. */
+  readonly #olderPositions: Map<FileName, number> = new Map();
   /** The transaction log that was appended to last. No purge removes it. */
   #currentLog: OpenFile | undefined;
   readonly #pool: BufferPool;
@@ -358,11 +360,12 @@ export class Disk {
         syncFd: -1,
         direct: undefined,
         readOnly: false,
-        position: -1,
+        position: this.#olderPositions.get(name) ?? -1,
         unsynced: false,
         failure: undefined,
       };
       this.#files.set(name, file);
+      this.#olderPositions.delete(name);
     } else if (file.fd < 0) this.#closed.delete(file);
     return file;
   }
@@ -633,14 +636,14 @@ export class Disk {
       this.#closeDescriptors(file);
       if (file.failure !== undefined || file.steps.length > 0) continue;
       if (file.position < 0) this.#files.delete(file.name);
-      // A user's actor may append to any file that it has reserved, so all its positions are kept.
-      else if (this.#volumes.tree === undefined) this.#closed.add(file);
+      else this.#closed.add(file);
     }
     this.#drained.clear();
     for (const file of this.#closed) {
       if (this.#closed.size <= POSITIONS_KEPT) break;
       this.#closed.delete(file);
       this.#files.delete(file.name);
+      if (this.#volumes.tree !== undefined) this.#olderPositions.set(file.name, file.position);
     }
   }
 

@@ -222,3 +222,20 @@ test("on both hosts, the operations on one directory complete in order", async (
   const running = await startActor(boot(), { directory: path.join(root, "ordered") });
   expect((await running.ended).reason).toBe("synced,listed");
 });
+
+test("an operation on a directory does not visit every file that was ever written", async () => {
+  const files = Array.from({ length: 300 }, (_, i) => `data/${i}`);
+  let left = files.length;
+  let startsWith;
+  function onDiskDone(cx, _op, { kind }) {
+    if (kind === "listed") return cx.halt(0, "done");
+    if (--left > 0) return;
+    if (left === 0) return cx.readAt(files[0], 0, 1);
+    startsWith = vi.spyOn(String.prototype, "startsWith");
+    cx.list("other");
+  }
+  const onStarted = (cx) => files.forEach((file) => [cx.reserve(file, 0), cx.readAt(file, 0, 1)]);
+  const running = await startActor({ ...idle, onStarted, onDiskDone }, { directory: path.join(root, "many") });
+  await running.ended;
+  expect(startsWith.mock.calls.filter(([prefix]) => prefix === "other/").length).toBeLessThan(files.length);
+});
