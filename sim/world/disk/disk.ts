@@ -233,6 +233,8 @@ export class Disk implements Subject {
   /** Gives the empty disk `other` the same content and the same unsynced changes. The caller must crash it next. */
   forkInto(other: Disk): void {
     other.directorySyncCovers = this.directorySyncCovers;
+    // The copied changes have their numbers, and a directory's sync covers only lower ones than its own.
+    other.#requests = Math.max(other.#requests, this.#requests);
     const copies = new DefaultMap((file: DiskFile) => file.fork());
     const moves = new DefaultMap((move: Move) => ({ ...move }));
     for (const [path, directory] of this.#directories)

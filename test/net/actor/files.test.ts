@@ -239,3 +239,17 @@ test("an operation on a directory does not visit every file that was ever writte
   await running.ended;
   expect(startsWith.mock.calls.filter(([prefix]) => prefix === "other/").length).toBeLessThan(files.length);
 });
+
+test("a directory sync on a forked disk covers the changes from before the fork", () => {
+  const world = new Simulator({ seed: 1 });
+  const add = (name, ...operations) => world.addHost({ name, boot: () => performer(operations, []) });
+  const original = add("original", ["list", "data"], ["append", "data/a", BYTES]);
+  const fork = add("fork", ["syncDirectory", "data"]);
+  original.start();
+  world.run();
+  original.disk.forkInto(fork.disk);
+  fork.disk.crash(undefined, world.fork("crash"));
+  fork.start();
+  world.run();
+  expect(fork.disk.unsyncedNames()).toEqual([]);
+});
