@@ -1,6 +1,7 @@
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import { BufferPool } from "../../../core/base/buffer-pool.ts";
+import { warnOnce } from "../../../core/base/warnings.ts";
 import { invariant } from "../../../core/invariant.ts";
 import { CheckedOutbox } from "../../../core/checked-outbox.ts";
 import type { Outbox } from "../../../core/outbox.ts";
@@ -478,6 +479,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     const deadline = this.#actor!.deadline();
     if (deadline === Infinity) return;
     invariant(deadline === deadline, "a deadline is a number");
+    if (typeof deadline !== "number") warnOfDeadline(this.name, deadline);
     const { now } = this.#world.agenda;
     const when = this.clock.whenMonotonic(deadline);
     if (when >= this.#wakeAt) return;
@@ -513,4 +515,10 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     outbox.pool = new BufferPool(POOLED_FROM);
     return outbox;
   }
+}
+
+/** Only a warning, because released simulators have run such actors. */
+function warnOfDeadline(host: string, deadline: unknown): void {
+  const problem = `deadline() of host "${host}" must return a time or Infinity, not ${String(deadline)}.`;
+  warnOnce(`${problem} Under startActor, that is a crash.`, "a deadline that is no number");
 }

@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { startActor } from "../../../net/actor/start.ts";
+import { Simulator } from "../../../sim/faults/simulator.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-actor-"));
@@ -117,3 +118,12 @@ test.each([
   [{ facts: { logs() {} } }, 'There is no fact "logs"'],
   [{ facts: { log: true } }, "must be a function"],
 ])("the options %j are refused", (options, message) => expect(start({}, options)).rejects.toThrow(message));
+
+test("the simulator warns of a deadline that crashes the actor on the real host", () => {
+  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emitWarning.mockRestore());
+  const world = new Simulator({ seed: 1 });
+  world.addHost({ name: "timerless", boot: () => ({ ...idle, deadline() {} }) }).start();
+  expect(world.run()).toBe("quiet");
+  expect(emitWarning.mock.calls[0]?.[0]).toMatch(/deadline\(\) of host "timerless" .* not undefined/);
+});
