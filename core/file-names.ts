@@ -25,17 +25,16 @@ export function describeConflict(name: string): string {
 }
 
 function problemOf(kind: NameKind, name: string): string | undefined {
-  const parts = name.split("/");
+  const parts = name.replace(/^\//, "").split("/");
   if (name === "") return "it is empty";
-  if (name.startsWith("/")) return "it is absolute";
   if (parts.includes("")) return "it has an empty part";
   if (parts.includes("..")) return 'it has ".." as a part';
-  if (parts.includes(".", 1)) return 'only its first part may be "."';
+  if (name.split("/").includes(".", 1)) return 'only its first part may be "."';
   if (name.includes("\\")) return 'it has a backslash, and parts are joined by "/"';
   if (name.includes("\0") || LONE_SURROGATE.test(name)) return "it has a NUL or a lone surrogate";
   if (name.startsWith(".vivarium.")) return 'the prefix ".vivarium." is reserved for the host';
   if (parts.some((part) => utf8Length(part) > PART_BYTES_MAX)) return `a part has more than ${PART_BYTES_MAX} bytes`;
   if (utf8Length(name) > NAME_BYTES_MAX) return `it has more than ${NAME_BYTES_MAX} bytes`;
-  if (kind === "file" && parts.length === 1) return `it needs a directory, as in ${JSON.stringify(`data/${name}`)}`;
+  if (kind === "file" && parts.length === 1) return `it needs a directory, as in ${JSON.stringify(`data/${parts[0]}`)}`;
   return undefined;
 }

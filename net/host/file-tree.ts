@@ -10,8 +10,9 @@ import type { Listed } from "./disk-calls.ts";
 import { listOnce, moveFile, removeFile, syncDirectoryLater, unlessGone } from "./disk-calls.ts";
 
 const LEADING_DOT = /^\.(?=\/|$)/;
-/** In the simulator, `.` is a directory like any other, so `./data/a` and `data/a` are two files. */
+/** In the simulator, `data/a`, `./data/a` and `/data/a` are three files. */
 const DOT_DIRECTORY = ".vivarium.dot";
+const ROOT_DIRECTORY = ".vivarium.root";
 
 /** Its methods take names that `checkName` has accepted. */
 export class FileTree {
@@ -24,6 +25,7 @@ export class FileTree {
   }
 
   pathOf(name: string): string {
+    if (name.startsWith("/")) return path.join(this.#root, ROOT_DIRECTORY, name);
     return path.join(this.#root, name.replace(LEADING_DOT, DOT_DIRECTORY));
   }
 
@@ -83,7 +85,8 @@ export class FileTree {
   }
 }
 
-/** Empty for the root. */
+/** Empty for the actor's directory, which also contains `/`. */
 function parentOf(name: string): string {
-  return name.split("/").slice(0, -1).join("/");
+  const parent = path.posix.dirname(name);
+  return name.includes("/") && name !== "/" ? parent : "";
 }

@@ -71,7 +71,9 @@ async function onBoth(runs) {
 
 const INVALID = [
   ["", "it is empty"],
-  [path.posix.join("/", root, "absolute"), "it is absolute"],
+  ["//data/a", "an empty part"],
+  ["/../a", '".." as a part'],
+  ["/wal", 'as in "data/wal"'],
   ["data//a", "an empty part"],
   ["data/", "an empty part"],
   ["../a", '".." as a part'],
@@ -99,7 +101,7 @@ const UNUSUAL = [
 
 const name = fc.oneof(
   { weight: 12, arbitrary: fc.constantFrom("data/wal/1", "data/wal", "data/wal/1/a", "data/b") },
-  { weight: 2, arbitrary: fc.constantFrom("data", "log", ".", "./data", "./data/b", ...UNUSUAL) },
+  { weight: 2, arbitrary: fc.constantFrom("data", "log", ".", "./data", "./data/b", "/data", "/data/b", ...UNUSUAL) },
   { weight: 1, arbitrary: fc.constantFrom(...INVALID.map(([invalid]) => invalid)) },
 );
 const operation = fc.oneof(
@@ -129,6 +131,16 @@ test("a valid name is the file's path below the directory", async () => {
 test("a leading dot is a directory of its own on both hosts", async () => {
   const results = await onBoth([[...write("data/a"), ...write("./data"), ["list", "."]]]);
   expect(results.at(-1).files).toEqual([{ name: "data", size: 3 }]);
+});
+
+test("an absolute name works on both hosts, and stays inside the actor's directory", async () => {
+  const file = "/vivarium-absent/wal/1";
+  const runs = [[...write("vivarium-absent/wal/2"), ...write(file)], [["list", "/vivarium-absent/wal"]]];
+  const directory = path.join(root, "absolute");
+  const results = await real(runs, directory);
+  expect(results).toEqual(simulated(runs, "nothing"));
+  expect(results.at(-1).files).toEqual([{ name: "1", size: 3 }]);
+  expect(fs.readFileSync(path.join(directory, ".vivarium.root", file))).toEqual(Buffer.from(BYTES));
 });
 
 test("both hosts say why a name is invalid", async () => {
