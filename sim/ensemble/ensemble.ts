@@ -118,6 +118,7 @@ export class Ensemble {
       hostsInRole: (role) =>
         serversInRole(role, this.names, this.leader(), (name) => this.roles.of(name).code === ROLE_CODES.following),
     });
+    this.world.faultCheck = undefined;
     for (const id of ids) this.#addServer(options, id);
   }
 

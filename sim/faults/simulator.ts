@@ -12,11 +12,12 @@ import type { Traced } from "../world/kernel/trace.ts";
 import type { FactListener, Observer } from "./fact-listener.ts";
 import { observerOf } from "./fact-listener.ts";
 import { World } from "../world/world.ts";
-import type { WorldOptions } from "../world/world.ts";
+import type { RunLimits, WorldOptions } from "../world/world.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
 import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
 import type { Strike } from "./fault-log.ts";
 import { FaultLog } from "./fault-log.ts";
+import { FaultCheck } from "./fault-check.ts";
 import type { Exit } from "../world/host/types.ts";
 import { warnOfUnknownTrigger } from "./when.ts";
 
@@ -71,6 +72,8 @@ const ROLE_RETRY: Millis = 5;
 export class Simulator extends World implements FaultWorld {
   /** @internal */
   readonly faultLog: FaultLog = new FaultLog(() => this.now);
+  /** @internal An ensemble has none: scenarios and the testing kit validate their faults before the run. */
+  faultCheck: FaultCheck | undefined = new FaultCheck();
   readonly #observers: Observer[] = [];
   readonly #triggers: Triggers = new Triggers(this.network);
   readonly #hostsInRole: ResolveName | undefined;
@@ -103,12 +106,19 @@ export class Simulator extends World implements FaultWorld {
     super.hear(observer);
   }
 
+  override run(limits: RunLimits = {}): ReturnType<World["run"]> {
+    const end = super.run(limits);
+    this.faultCheck?.afterRun(Array.from(this.hosts(), ({ name }) => name));
+    return end;
+  }
+
   /** Schedules a fault. Throws a RangeError for a trigger that needs the testing kit. */
   arm(scheduled: ScheduledFault): void {
     const { when, fault } = scheduled;
     if ("at" in when) return this.at(when.at, () => this.strike(fault));
     if ("process" in when) throw new RangeError('the triggers "logs" and "passes" need a process of the testing kit');
     warnOfUnknownTrigger(when);
+    this.faultCheck?.onArmed(when);
     this.#waiting.add(fault);
     this.#triggers.arm({ when, fault });
   }
@@ -159,6 +169,7 @@ export class Simulator extends World implements FaultWorld {
   readonly #resolve: ResolveName = (name) => (this.#isRole(name) ? this.#hostsInRole!(name) : [name]);
 
   #inject(fault: Fault, scheduled: Fault): void {
+    this.faultCheck?.beforeInjection(fault);
     const kind = kindOf(fault);
     this.trace.begin(this.now, targetsOf(fault)[0] ?? "network", 0xff, "fault", 0, 0);
     this.trace.text(fault.kind);

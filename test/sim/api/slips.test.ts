@@ -11,6 +11,7 @@ import {
   Simulator,
   timelineOf,
 } from "../../../sim/index.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
 import { warningsOf } from "../../support/warnings.ts";
 
 const IDLE = scenario({ phases: [] });
@@ -18,6 +19,14 @@ const ENTRY = { scenario: IDLE, shows: [] };
 const MUTANT = "commit-without-quorum";
 const simulator = () => new Simulator({ seed: 1 });
 const arm = (when) => simulator().arm({ when: { nth: 1, ...when }, fault: { kind: "stop", host: "a" } });
+
+/** The host "b" is added after the fault. */
+function inject(fault, when = { at: 1 }) {
+  const world = new Simulator({ seed: 1, faults: [{ when, fault }] });
+  world.addHost({ name: "a", boot: () => idle }).start();
+  world.at(2, () => world.addHost({ name: "b", boot: () => idle }).start());
+  world.run();
+}
 
 test.each([
   ["runScenario", (options) => runScenario(IDLE, options)],
@@ -41,6 +50,7 @@ test.each([
   // oxlint-disable-next-line typescript/no-misused-promises -- This is the mistake under test.
   ["must be synchronous", () => findDivergence(async (attach) => attach(simulator().trace))],
   ['"when" must be synchronous', () => simulator().run({ when: async () => false })],
+  ['Did you mean "crash"?', () => inject({ kind: "crsh", host: "a", down: 1 })],
   ["expected an entry of the catalogue", () => runNamedScenario(findScenario("two-leadres"))],
 ])("an error says: %s", (text, slip) => expect(slip).toThrow(text));
 
@@ -56,6 +66,18 @@ test.each([
   ['Did you mean "sync"?', () => arm({ host: "a", disk: "synk" })],
   ['Did you mean "started"?', () => arm({ host: "a", event: "statred" })],
   ['Did you mean "answered"?', () => arm({ client: "a", write: "anwsered" })],
+  ['invalid "powr": there is no such key', () => inject({ kind: "crash", host: "a", down: 1, powr: "nothing" })],
+  ['invalid "power": expected one of', () => inject({ kind: "crash", host: "a", down: 1, power: "none" })],
+  ['There is no host "c"', () => inject({ kind: "partition", groups: [["a"], ["c"]], lasts: 5 })],
+  ['There is no host "d"', () => inject({ kind: "stop", host: "a" }, { host: "d", nth: 1 })],
 ])("a warning says: %s", async (text, slip) => {
   expect(await warningsOf(slip)).toEqual([expect.stringContaining(text)]);
+});
+
+test("a valid fault causes no warning", async () => {
+  const warnings = await warningsOf(() => {
+    inject({ kind: "crash", host: "a", down: Infinity, power: undefined });
+    inject({ kind: "partition", groups: [["a"], ["b"]], lasts: 2.5 });
+  });
+  expect(warnings).toEqual([]);
 });
