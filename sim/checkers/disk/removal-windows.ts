@@ -3,6 +3,7 @@
  * vouches for those files, so data is lost only if the process ends.
  */
 import type { DiskOutcome, ServerMark } from "../../../core/actor.ts";
+import { JOINED_MEMBERS } from "../../../core/server/joined-members.ts";
 import { SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
 import type { RemoveFiles } from "../../faults/kinds/remove-files.ts";
 import { removedBy } from "../../faults/kinds/remove-files.ts";
@@ -18,6 +19,8 @@ export interface RemovalWindow {
   readonly isLate: boolean;
   /** The server has renamed a snapshot into place, perhaps for a removed one, and has yet to sync that name. */
   isPublishing?: boolean;
+  /** The server writes `joinedMembers` beside the repair, so the sync of that name is no step of the repair. */
+  isRecordingMembers?: boolean;
 }
 
 /**
@@ -68,11 +71,13 @@ export class RemovalWindows {
     const window = this.open.get(host);
     if (window === undefined || outcome.kind === "failed") return;
     if (verb === "rename" && name.includes("/snapshot.")) window.isPublishing = true;
-    if (verb === "syncDirectory" && name === SNAPSHOT_DIRECTORY) window.isPublishing = false;
+    if (verb === "rename" && name.startsWith(JOINED_MEMBERS)) window.isRecordingMembers = true;
     const { stage } = window;
     if (stage === "unseen" && verb === "inspect") window.stage = "inspected";
     if (stage === "inspected" && verb === "reclaim" && this.suspended.has(host)) window.stage = "reclaimed";
-    if (stage === "reclaimed" && verb === "syncDirectory" && name === SNAPSHOT_DIRECTORY) window.stage = "guarded";
+    if (verb !== "syncDirectory" || name !== SNAPSHOT_DIRECTORY) return;
+    if (stage === "reclaimed" && window.isRecordingMembers !== true) window.stage = "guarded";
+    window.isPublishing = window.isRecordingMembers = false;
   }
 
   /** Returns whether a window has closed. */

@@ -352,6 +352,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "snapshot-replaces-a-removed-one-during-a-check": {
     bug: patch("R2", "sim/checkers/disk/removal-windows.js", "window.isPublishing === true", "false"),
   },
+  "members-are-recorded-beside-a-repair": {
+    bug: patch("D3", "sim/checkers/disk/removal-windows.js", "window.isRecordingMembers !== true", "true"),
+  },
   "standalone-server-loses-its-disk": { bug: patch("D5", "sim/scenario/bounds.js", "voters === 1", "false") },
   "backup-has-compressed-snapshots": {
     bug: patch("R2", "sim/run/procedures/files.js", "«SNAPSHOT.test(name)» || LOG", "false"),
