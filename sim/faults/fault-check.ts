@@ -5,37 +5,48 @@
 import * as v from "valibot";
 import { describeUnknown } from "../../core/base/unknown-name.ts";
 import { warnOfUnknownName, warnOnce } from "../../core/base/warnings.ts";
-import { plain } from "../base/schema.ts";
-import type { Fault } from "./table.ts";
+import type { Schema } from "../base/schema.ts";
+import type { Fault, ScheduledFault } from "./table.ts";
 import { FAULT_KINDS, faultSchema, targetsOf } from "./table.ts";
 import type { When } from "./when.ts";
-import { hostsOfWhen } from "./when.ts";
+import { hostsOfWhen, whenSchema } from "./when.ts";
 
 const KINDS: readonly string[] = FAULT_KINDS.map(({ kind }) => kind);
 
 export class FaultCheck {
-  /** The hosts that faults and their triggers have named since the last `run`. */
-  readonly #named = new Set<string>();
+  /** What was scheduled or injected since the last `run`. */
+  readonly #faults = new Set<Fault>();
+  readonly #triggers = new Set<When>();
 
-  onArmed(when: When): void {
-    for (const name of hostsOfWhen(when)) this.#named.add(name);
+  onScheduled({ when, fault }: ScheduledFault): void {
+    this.#triggers.add(when);
+    this.#faults.add(fault);
   }
 
   /** Throws a TypeError for an unknown kind, which cannot be injected. */
   beforeInjection(fault: Fault): void {
     if (!KINDS.includes(fault.kind)) throw new TypeError(describeUnknown("kind of fault", fault.kind, KINDS));
-    // As in a file, Infinity becomes "forever", and an undefined field is absent.
-    const { issues = [] } = v.safeParse(faultSchema, JSON.parse(JSON.stringify(fault, plain)), {
-      abortPipeEarly: true,
-    });
-    for (const issue of issues)
-      warnOnce(`A ${fault.kind} fault has an invalid "${v.getDotPath(issue)}": ${issue.message}.`);
-    for (const name of targetsOf(fault)) this.#named.add(name);
+    this.#faults.add(fault);
   }
 
-  /** Not earlier, because a partition or a trigger may name a host that is added later in the run. */
-  afterRun(hosts: readonly string[]): void {
-    for (const name of this.#named) warnOfUnknownName("A fault", "host", name, hosts);
-    this.#named.clear();
+  /** Not earlier, because a fault may name a host that is added during the run. */
+  afterRun(names: readonly string[]): void {
+    for (const fault of this.#faults) warnOfFields(`A ${fault.kind} fault`, faultSchema, fault);
+    // No file has `fromNow`.
+    for (const when of this.#triggers) warnOfFields("A fault's trigger", whenSchema, { ...when, fromNow: undefined });
+    const named = [...[...this.#faults].flatMap(targetsOf), ...[...this.#triggers].flatMap(hostsOfWhen)];
+    for (const name of named) warnOfUnknownName("A fault", "host", name, names);
+    this.#faults.clear();
+    this.#triggers.clear();
   }
+}
+
+/** Of unknown and missing fields, and of wrong types. Code may pass numbers that a file cannot have, such as Infinity. */
+function warnOfFields(subject: string, schema: Schema<unknown>, record: object): void {
+  const fields = Object.entries(record)
+    .filter(([, value]) => value !== undefined)
+    .map(([key, value]) => [key, typeof value === "number" ? 1 : value]);
+  const { issues = [] } = v.safeParse(schema, Object.fromEntries(fields));
+  for (const issue of issues.filter(({ kind }) => kind === "schema"))
+    warnOnce(`${subject} has an invalid "${v.getDotPath(issue)}": ${issue.message}.`);
 }

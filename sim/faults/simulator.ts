@@ -108,17 +108,18 @@ export class Simulator extends World implements FaultWorld {
 
   override run(limits: RunLimits = {}): ReturnType<World["run"]> {
     const end = super.run(limits);
-    this.faultCheck?.afterRun(Array.from(this.hosts(), ({ name }) => name));
+    const roles = this.#hostsInRole === undefined ? [] : SERVER_ROLES;
+    this.faultCheck?.afterRun([...Array.from(this.hosts(), ({ name }) => name), ...roles]);
     return end;
   }
 
   /** Schedules a fault. Throws a RangeError for a trigger that needs the testing kit. */
   arm(scheduled: ScheduledFault): void {
     const { when, fault } = scheduled;
+    this.faultCheck?.onScheduled(scheduled);
     if ("at" in when) return this.at(when.at, () => this.strike(fault));
     if ("process" in when) throw new RangeError('the triggers "logs" and "passes" need a process of the testing kit');
     warnOfUnknownTrigger(when);
-    this.faultCheck?.onArmed(when);
     this.#waiting.add(fault);
     this.#triggers.arm({ when, fault });
   }

@@ -70,6 +70,8 @@ test.each([
   ['invalid "power": expected one of', () => inject({ kind: "crash", host: "a", down: 1, power: "none" })],
   ['There is no host "c"', () => inject({ kind: "partition", groups: [["a"], ["c"]], lasts: 5 })],
   ['There is no host "d"', () => inject({ kind: "stop", host: "a" }, { host: "d", nth: 1 })],
+  ['invalid "dsk"', () => inject({ kind: "stop", host: "a" }, { host: "a", nth: 1, dsk: "sync" })],
+  ['invalid "lasts": is missing', () => inject({ kind: "pause", host: "a" }, { host: "a", nth: 99 })],
 ])("a warning says: %s", async (text, slip) => {
   expect(await warningsOf(slip)).toEqual([expect.stringContaining(text)]);
 });
@@ -78,6 +80,7 @@ test("a valid fault causes no warning", async () => {
   const warnings = await warningsOf(() => {
     inject({ kind: "crash", host: "a", down: Infinity, power: undefined });
     inject({ kind: "partition", groups: [["a"], ["b"]], lasts: 2.5 });
+    inject({ kind: "narrow", from: "a", to: "b", bytesPerMilli: 0.5, lasts: 5 }, { host: "b", nth: 1 });
   });
   expect(warnings).toEqual([]);
 });
