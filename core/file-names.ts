@@ -27,6 +27,7 @@ export function describeConflict(name: string): string {
 function problemOf(kind: NameKind, name: string): string | undefined {
   const parts = name.replace(/^\//, "").split("/");
   if (name === "") return "it is empty";
+  if (name === "/" && kind === "directory") return undefined;
   if (parts.includes("")) return "it has an empty part";
   if (parts.includes("..")) return 'it has ".." as a part';
   if (name.split("/").includes(".", 1)) return 'only its first part may be "."';
@@ -35,6 +36,6 @@ function problemOf(kind: NameKind, name: string): string | undefined {
   if (name.startsWith(".vivarium.")) return 'the prefix ".vivarium." is reserved for the host';
   if (parts.some((part) => utf8Length(part) > PART_BYTES_MAX)) return `a part has more than ${PART_BYTES_MAX} bytes`;
   if (utf8Length(name) > NAME_BYTES_MAX) return `it has more than ${NAME_BYTES_MAX} bytes`;
-  if (kind === "file" && parts.length === 1) return `it needs a directory, as in ${JSON.stringify(`data/${parts[0]}`)}`;
+  if (kind === "file" && !name.includes("/")) return `it needs a directory, as in ${JSON.stringify(`data/${name}`)}`;
   return undefined;
 }

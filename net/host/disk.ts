@@ -734,7 +734,7 @@ export class Disk {
   }
 
   #busyIn(directory: DirectoryName): OpenFile[] {
-    const prefix = `${directory}/`;
+    const prefix = directory === "/" ? directory : `${directory}/`;
     const busy: OpenFile[] = [];
     for (const [name, file] of this.#files) {
       if (name.startsWith(prefix) && (file.busy || file.steps.length > 0)) busy.push(file);

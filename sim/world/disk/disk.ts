@@ -611,8 +611,8 @@ export class Disk implements Subject {
     return place;
   }
   #newEntry(path: string): PathEntry {
-    const slash = path.lastIndexOf("/");
-    const directory = path.slice(0, Math.max(slash, 0));
+    const slash = path === "/" ? -1 : path.lastIndexOf("/");
+    const directory = slash === 0 ? "/" : path.slice(0, Math.max(slash, 0));
     const parent = slash < 0 ? undefined : this.#entryOf(directory);
     return { directory, name: path.slice(slash + 1), parent, busyUntil: 0, busyWithin: 0, lateUntil: 0 };
   }

@@ -73,7 +73,7 @@ const INVALID = [
   ["", "it is empty"],
   ["//data/a", "an empty part"],
   ["/../a", '".." as a part'],
-  ["/wal", 'as in "data/wal"'],
+  ["/", "an empty part"],
   ["data//a", "an empty part"],
   ["data/", "an empty part"],
   ["../a", '".." as a part'],
@@ -101,7 +101,10 @@ const UNUSUAL = [
 
 const name = fc.oneof(
   { weight: 12, arbitrary: fc.constantFrom("data/wal/1", "data/wal", "data/wal/1/a", "data/b") },
-  { weight: 2, arbitrary: fc.constantFrom("data", "log", ".", "./data", "./data/b", "/data", "/data/b", ...UNUSUAL) },
+  {
+    weight: 2,
+    arbitrary: fc.constantFrom("data", "log", ".", "./data", "./data/b", "/", "/data", "/data/b", ...UNUSUAL),
+  },
   { weight: 1, arbitrary: fc.constantFrom(...INVALID.map(([invalid]) => invalid)) },
 );
 const operation = fc.oneof(
@@ -133,14 +136,26 @@ test("a leading dot is a directory of its own on both hosts", async () => {
   expect(results.at(-1).files).toEqual([{ name: "data", size: 3 }]);
 });
 
-test("an absolute name works on both hosts, and stays inside the actor's directory", async () => {
-  const file = "/vivarium-absent/wal/1";
-  const runs = [[...write("vivarium-absent/wal/2"), ...write(file)], [["list", "/vivarium-absent/wal"]]];
-  const directory = path.join(root, "absolute");
+test.each(["/vivarium-absent/wal/1", "/1"])("%s works on both hosts, inside the actor's directory", async (file) => {
+  const runs = [[...write("vivarium-absent/wal/2"), ...write(file)], [["list", path.posix.dirname(file)]]];
+  const directory = fs.mkdtempSync(path.join(root, "absolute-"));
   const results = await real(runs, directory);
   expect(results).toEqual(simulated(runs, "nothing"));
   expect(results.at(-1).files).toEqual([{ name: "1", size: 3 }]);
   expect(fs.readFileSync(path.join(directory, ".vivarium.root", file))).toEqual(Buffer.from(BYTES));
+});
+
+test("an operation on / waits for the earlier ones on its files", async () => {
+  const actor = {
+    ...idle,
+    onStarted(cx) {
+      cx.append("/1", BYTES);
+      cx.list("/");
+    },
+    onDiskDone: (cx, _op, { files }) => cx.halt(0, JSON.stringify(files)),
+  };
+  const { ended } = await startActor(actor, { directory: fs.mkdtempSync(path.join(root, "top-")) });
+  expect(JSON.parse((await ended).reason)).toEqual([{ name: "1", size: 3 }]);
 });
 
 test("both hosts say why a name is invalid", async () => {
