@@ -57,8 +57,10 @@ function formatBehind(figures: Figures): string {
     const columns = COLUMNS.filter((column) => isBehind(figures, workload, column));
     return columns.length > 0 ? `- ${name}: ${list(columns.map((column) => column.name))}` : [];
   });
-  const behind = `Vivarium is more than ${100 * MARGIN} % behind Apache in`;
-  return items.length > 0 ? `${behind}:\n\n${items.join("\n")}` : `${behind} none of these.`;
+  const behind = `more than ${100 * MARGIN} % behind Apache`;
+  return items.length > 0
+    ? `Vivarium is ${behind} in:\n\n${items.join("\n")}`
+    : `In none of these is Vivarium ${behind}.`;
 }
 
 function isBehind(figures: Figures, workload: string, { key, better }: Column): boolean {
