@@ -99,7 +99,7 @@ export class Membership {
 
   /** A reconfig txn in this server's history replaces the configuration `text`. Only a committed one is ever replaced. */
   onReplaced(text: Uint8Array | undefined): void {
-    this.#replaced = parseData(text) ?? this.#replaced;
+    this.#replaced = configFrom(text) ?? this.#replaced;
   }
 
   /**
@@ -233,10 +233,10 @@ export class Membership {
 }
 
 export function configIn(tree: DataTree): QuorumConfig | undefined {
-  return parseData(tree.configData());
+  return configFrom(tree.configData());
 }
 
-function parseData(data: Uint8Array | undefined): QuorumConfig | undefined {
+export function configFrom(data: Uint8Array | undefined): QuorumConfig | undefined {
   return data && parseOrNone(decodeUtf8(data, 0, data.length));
 }
 

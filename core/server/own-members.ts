@@ -9,7 +9,8 @@
  * Once an operator has changed the files, no configuration in the data counts that is older than the first epoch in
  * which the server then serves. But the record may lag behind a dynamic file or `.dynamic.next`, and 0.1.0 kept none.
  * In those cases a configuration also counts if it has a member at the same address as the files do. Data without a
- * configuration, such as a member's first snapshot and its logs, gives no reason to doubt a record that lags.
+ * configuration, such as a member's first snapshot and its logs, gives no reason to doubt a record that lags. Nor does
+ * a reconfig txn that has replaced exactly the files' configuration, even if it keeps none of the members.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";
@@ -35,6 +36,8 @@ export interface FoundData {
   readonly isEmpty: boolean;
   /** The configuration in its tree. */
   readonly logged: QuorumConfig | undefined;
+  /** The configuration that the last reconfig txn in its logs has replaced. */
+  readonly replaced?: QuorumConfig | undefined;
   /** A Vivarium ensemble member has run on this directory (releases before 0.1.0 of 2026-12-26 left no trace). */
   readonly wasMember: boolean;
 }
@@ -63,7 +66,7 @@ export class OwnMembers {
 
   /** `own` is the configuration in the files, and `proposed` the one in `.dynamic.next`, which only a server writes. */
   *load(io: DiskIo, own: QuorumConfig, found: FoundData, proposed: QuorumConfig = own): DiskJob {
-    const { isEmpty, isDamaged, logged, wasMember } = found;
+    const { isEmpty, isDamaged, logged, replaced, wasMember } = found;
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, OWN_MEMBERS)));
     const [, since, lists = ""] =
       /^since (\S+)\nlists ([0-9a-f ]+)\n$/.exec(typeof text === "string" ? text : "") ?? [];
@@ -75,8 +78,9 @@ export class OwnMembers {
     const mayLackRecord = isServers || (since === undefined && wasMember);
     const hasMembers = logged !== undefined && logged.members.size > 0;
     const isNearby = hasMembers ? sharesAddress(own, logged) : since !== undefined && isDamaged !== true;
+    const followsFiles = since !== undefined && replaced?.text() === own.text();
     const isUnchanged = checksum === checksumOf(own) && own.version >= version;
-    if (!isUnchanged && !(mayLackRecord && isNearby)) this.#since = isEmpty ? 0 : Infinity;
+    if (!isUnchanged && !(mayLackRecord && (isNearby || followsFiles))) this.#since = isEmpty ? 0 : Infinity;
     this.#last = own;
     // If this fails, the next start comes to the same result.
     if (text === this.#text || (yield* attempt(writeSmallFile(io, OWN_MEMBERS, this.#text))) === undefined)

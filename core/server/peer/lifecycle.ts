@@ -33,7 +33,7 @@ import { EarlyLearners } from "../early-learners.ts";
 import { ElectionBackoff } from "../election-backoff.ts";
 import { FileCheck } from "../files/check.ts";
 import type { Membership } from "../membership.ts";
-import { configIn } from "../membership.ts";
+import { configFrom, configIn } from "../membership.ts";
 import { sharesAddress } from "../own-members.ts";
 import { isAboutToChange, memoryOf, smallFilesOf } from "./memory.ts";
 import type { InRole, Next, Phase, Settling } from "./phase.ts";
@@ -174,6 +174,7 @@ export class PeerLifecycle {
       isEmpty,
       isDamaged: repair.isNeeded,
       logged,
+      replaced: configFrom(recovered.replacedConfig),
       wasMember: wasMember && this.rejoin.hasAdopted,
     });
     return recovered;

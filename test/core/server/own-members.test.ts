@@ -63,6 +63,14 @@ test.each([undefined, QuorumConfig.EMPTY])(
   },
 );
 
+test("beside a record that lags, a reconfig of all members counts only if it replaced the files' configuration", () => {
+  const dynamic = members("x y z", z(1, 4));
+  expect(start(founded(), dynamic, { replaced: dynamic }).counts).toBe(true);
+  expect(start(founded(), dynamic, { replaced: members("x y z", z(1, 5)) }).counts).toBe(false);
+  expect(start(founded(), dynamic, { replaced: members("a b c", z(1, 4)) }).counts).toBe(false);
+  expect(start(new MemoryDisk(), dynamic, { replaced: dynamic }).counts).toBe(false);
+});
+
 test("a reconfig in data copied from another ensemble is ignored, and this ensemble's later ones apply", () => {
   const disk = new MemoryDisk();
   expect(start(disk, members("x y z")).counts).toBe(false);

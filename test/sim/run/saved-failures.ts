@@ -172,6 +172,10 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: patch("Q2", "core/server/own-members.js", "since !== undefined && isDamaged !== true", "false"),
     reaches: "SNAP",
   },
+  // It also keeps a logged configuration that has none of its present members.
+  "record-of-members-lags-behind-a-reconfig-of-all": {
+    bug: patch("Q2", "core/server/own-members.js", "|| «followsFiles»", "false"),
+  },
   // A member that loses power while it sets its history aside keeps the identity of its leader's ensemble.
   "power-loss-while-a-history-is-set-aside": {
     bug: patch("H5", "core/zab/install.js", "theirs?.identity", "undefined"),
