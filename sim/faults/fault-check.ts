@@ -30,12 +30,14 @@ export class FaultCheck {
   }
 
   /** Not earlier, because a fault may name a host that is added during the run. */
-  afterRun(names: readonly string[]): void {
+  afterRun(knownNames: () => readonly string[]): void {
+    if (this.#faults.size === 0) return;
     for (const fault of this.#faults) warnOfFields(`A ${fault.kind} fault`, faultSchema, fault);
     // No file has `fromNow`.
     for (const when of this.#triggers) warnOfFields("A fault's trigger", whenSchema, { ...when, fromNow: undefined });
     const named = [...[...this.#faults].flatMap(targetsOf), ...[...this.#triggers].flatMap(hostsOfWhen)];
-    for (const name of named) warnOfUnknownName("A fault", "host", name, names);
+    const known = knownNames();
+    for (const name of named) warnOfUnknownName("A fault", "host", name, known);
     this.#faults.clear();
     this.#triggers.clear();
   }

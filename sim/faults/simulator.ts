@@ -108,9 +108,13 @@ export class Simulator extends World implements FaultWorld {
 
   override run(limits: RunLimits = {}): ReturnType<World["run"]> {
     const end = super.run(limits);
-    const roles = this.#hostsInRole === undefined ? [] : SERVER_ROLES;
-    this.faultCheck?.afterRun([...Array.from(this.hosts(), ({ name }) => name), ...roles]);
+    this.faultCheck?.afterRun(() => this.#namesForFaults());
     return end;
+  }
+
+  #namesForFaults(): string[] {
+    const roles = this.#hostsInRole === undefined ? [] : SERVER_ROLES;
+    return [...Array.from(this.hosts(), ({ name }) => name), ...roles];
   }
 
   /** Schedules a fault. Throws a RangeError for a trigger that needs the testing kit. */
