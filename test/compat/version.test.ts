@@ -25,7 +25,7 @@ test("the folder of a release is named by its version, and by its date if an ear
 test("the package's version is not that of a pinned release", () => {
   const released = RELEASES.map(versionOf);
   expect(released).toEqual(
-    expect.arrayContaining(["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]),
+    expect.arrayContaining(["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"]),
   );
   expect(released).not.toContain(version);
 });

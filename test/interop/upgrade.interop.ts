@@ -17,6 +17,7 @@ import { fullTest, sample } from "../support/size.ts";
 
 /** The newest first, by their names in test/compat. */
 const COMMITS = {
+  "0.10.0": "3fb99553",
   "0.9.0": "4ef16144",
   "0.8.0": "c080f107",
   "0.7.0": "04bbbc74",
