@@ -2,7 +2,8 @@
  * A campaign of `vivarium explore`: runs one simulation for each seed on a pool of processes, and counts the
  * outcomes in seed order, so that their timing changes nothing.
  */
-import type { Choices, Outcome } from "../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../sim/explore/choices.ts";
+import type { Outcome } from "../../sim/explore/explore-seed.ts";
 import type { Failure, Seeds } from "../../sim/explore/report.ts";
 import type { Tally } from "../../sim/explore/tally.ts";
 import { abortedOutcome } from "../../sim/explore/explore-seed.ts";

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { Option } from "commander";
 import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import { hasStandaloneFault } from "../../sim/explore/draw-standalone.ts";
-import type { Choices } from "../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../sim/explore/choices.ts";
 import { joinReports } from "../../sim/explore/join-reports.ts";
 import type { CampaignReport, Seeds } from "../../sim/explore/report.ts";
 import { changeSince, newReport, ReportError } from "../../sim/explore/report.ts";

@@ -3,7 +3,7 @@
  * its timeline and writes its HTML page. A mutant is a bug that was planted on purpose.
  */
 import path from "node:path";
-import type { Choices } from "../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../sim/explore/choices.ts";
 import type { Failure } from "../../sim/explore/report.ts";
 import { formatChoices, formatFailure } from "../../sim/explore/format-campaign.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";

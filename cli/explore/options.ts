@@ -5,7 +5,7 @@ import { InvalidArgumentError, Option } from "commander";
 import type { MutantName } from "../../core/mutants.ts";
 import { sentence } from "../../sim/base/text.ts";
 import { isMutant, orMutantHelp, suggestMutants } from "../options/mutants.ts";
-import type { Choices } from "../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../sim/explore/choices.ts";
 import type { Seeds } from "../../sim/explore/report.ts";
 import type { Settings } from "../../sim/explore/settings.ts";
 import { readSettings } from "../../sim/explore/settings.ts";

@@ -1,6 +1,6 @@
 /** Drives a campaign of `vivarium explore` (one simulation per seed): progress, signals, and saving the report. */
 import { ExitCode, StartError } from "../../net/system/start-error.ts";
-import type { Choices } from "../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../sim/explore/choices.ts";
 import type { CampaignReport, Failure, Seeds } from "../../sim/explore/report.ts";
 import { Tally } from "../../sim/explore/tally.ts";
 import { formatCampaign } from "../../sim/explore/format-campaign.ts";

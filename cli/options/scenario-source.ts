@@ -7,7 +7,7 @@ import type { MutantName } from "../../core/mutants.ts";
 import { decodeText } from "../../net/system/read-file.ts";
 import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
-import type { Choices } from "../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../sim/explore/choices.ts";
 import { scenarioToReplay } from "../../sim/explore/explore-seed.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { RecordedFailure } from "../../sim/explore/failure-file.ts";

@@ -1,7 +1,7 @@
 /** The options of `vivarium replay`. */
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
-import type { Choices } from "../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../sim/explore/choices.ts";
 import type { Settings } from "../../sim/explore/settings.ts";
 import { plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
 import { whole } from "../options/integer.ts";

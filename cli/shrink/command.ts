@@ -6,7 +6,7 @@ import path from "node:path";
 import { Option } from "commander";
 import type { Command } from "commander";
 import type { MutantName } from "../../core/mutants.ts";
-import type { Choices } from "../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../sim/explore/choices.ts";
 import type { Settings } from "../../sim/explore/settings.ts";
 import { invariantOf } from "../../sim/base/invariants.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";

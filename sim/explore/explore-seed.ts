@@ -1,7 +1,7 @@
 /**
  * Generates, runs and checks the scenarios of one seed. The same seed and choices give the same outcome on every
- * machine and in every thread; the last run of every hundredth seed is repeated to verify that. Dense runs follow
- * a seed's first scenario. The planner repeats a procedure or a standalone server's scenario with faults.
+ * machine and in every thread; the last run of every hundredth seed is repeated to verify that. `FIRST_RUNS`
+ * and `FURTHER_RUNS` say which runs a seed has.
  */
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/mutants.ts";
@@ -11,36 +11,24 @@ import type { Scenario } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { runScenario } from "../replay/run-scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
+import type { Choices } from "./choices.ts";
+import { allowsAny, drawOptions, hasDefaults } from "./choices.ts";
 import { drawBusy } from "./draw-busy.ts";
 import { drawConformance } from "./draw-conformance.ts";
 import { drawDeadSession } from "./draw-dead-session.ts";
+import type { DenseRun } from "./draw-dense.ts";
 import { drawDense, drawStandaloneDense } from "./draw-dense.ts";
-import { drawDeposedLeader } from "./draw-deposed-leader.ts";
-import { drawIncident } from "./draw-incident.ts";
 import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
-import type { Profile } from "./draw-settings.ts";
 import { drawSmall } from "./draw-small.ts";
 import { drawStandalone } from "./draw-standalone.ts";
+import { deposedLeaderOf, drawProfiled, incidentOf, removalsOf } from "./occasional-runs.ts";
 import { PROCEDURE_FROM } from "./procedure-draft.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
 import { isSurveySeed, PERIOD, surveyOf } from "./survey.ts";
 import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
-import { withRemovals } from "./draw-removals.ts";
-
-/** The options of a campaign, which apply to all its scenarios. */
-export interface Choices extends Omit<DrawOptions, "servers"> {
-  /** The range of the number of voters. Absent: the seed decides. */
-  readonly servers?: readonly [least: number, most: number];
-  /** A bug to plant in the servers. */
-  readonly mutant?: MutantName;
-  /** A standalone server instead of an ensemble. Absent: in some seeds, unless servers, faults or settings are chosen. */
-  readonly standalone?: boolean;
-  /** False: each seed is one run with a random schedule. */
-  readonly planner?: boolean;
-}
 
 /** Plain data, so that it can be posted between threads. */
 export interface Outcome {
@@ -61,18 +49,8 @@ const STANDALONE_EVERY = 13;
 const DEAD_SESSION_AT = 4;
 /** Also a prime. `--shard 7/7` has these seeds. */
 const PROCEDURE_EVERY = 7;
-/** These seeds end with a dense run of a standalone server. */
-const STANDALONE_DENSE_EVERY = 3;
-/** One seed in this many ends with a run in which files are removed. Where a seed is one run, that run has them. */
-const REMOVALS_ONE_IN = 8;
-/** Seeds with these remainders, modulo a prime, end with a run of that profile. Where a seed is one run, it is that one. */
-const PROFILES: Readonly<Partial<Record<number, Profile>>> = { 0: "storage", 6: "production", 8: "storage" };
-const PROFILES_EVERY = 11;
 const BUSY_EVERY = 19;
-/** One seed in this many ends with a run in which a deposed leader has clients. */
-const DEPOSED_ONE_IN = 4;
-/** One seed in this many ends with an incident of production size. They may take a tenth of a campaign's time. */
-const INCIDENT_ONE_IN = 5;
+const STANDALONE_DENSE_EVERY = 3;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
 /** Where a seed is one run, the probes have the seeds from this one on. */
@@ -82,101 +60,149 @@ const EVENTS_PER_SEED = 10_000;
 /** No dense run starts once a seed's dense runs have had this many events. They then have about two thirds of its time. */
 const DENSE_EVENTS = 13_000;
 
+/** What the rows of the two tables decide and draw from. */
+interface Draw {
+  readonly seed: number;
+  readonly choices: Choices;
+  /** Without the planner, a seed is one run. */
+  readonly hasPlanner: boolean;
+  /** The choices, with a number of voters. */
+  readonly options: DrawOptions;
+  /** The stream that has drawn that number. */
+  readonly prng: Prng;
+}
+
+/** Absent `events`: the planner derives no runs. */
+type Planning = Partial<Pick<SearchOptions, "from" | "events" | "only">>;
+
+interface FirstRun {
+  readonly when: (draw: Draw) => boolean;
+  /** Undefined if the seed has no such scenario, or the choices rule it out. */
+  readonly draw: (draw: Draw) => Scenario | undefined;
+  readonly planning?: Planning;
+}
+
+/** A seed's first run is that of the first row that gives a scenario, and otherwise has a random schedule. */
+const FIRST_RUNS: readonly FirstRun[] = [
+  {
+    when: ({ hasPlanner }) => !hasPlanner,
+    draw: drawLoneProbe,
+  },
+  {
+    when: ({ hasPlanner }) => !hasPlanner,
+    draw: ({ seed, choices }) => removalsOf(seed, choices),
+  },
+  {
+    when: ({ hasPlanner }) => !hasPlanner,
+    draw: ({ seed, choices }) => drawProfiled(seed, choices),
+  },
+  {
+    when: ({ seed, choices }) =>
+      choices.standalone ?? (hasDefaults(choices) && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1),
+    draw: ({ seed, choices }) => drawStandalone(seed, choices),
+    planning: { events: EVENTS_PER_SEED / 4 },
+  },
+  {
+    when: ({ seed }) => seed % STANDALONE_EVERY === DEAD_SESSION_AT,
+    draw: ({ seed, options }) => drawDeadSession(seed, Math.floor(seed / STANDALONE_EVERY), options),
+  },
+  {
+    when: ({ seed, choices, hasPlanner }) => hasPlanner && allowsAny(choices) && seed % PROCEDURE_EVERY === 0,
+    draw: ({ seed }) => drawProcedure(seed),
+    planning: { from: PROCEDURE_FROM, events: EVENTS_PER_SEED, only: PROCEDURE_FAULTS },
+  },
+  {
+    when: ({ seed, choices, hasPlanner }) => hasPlanner && allowsAny(choices) && seed % BUSY_EVERY === 0,
+    draw: ({ seed }) => drawBusy(seed),
+  },
+  {
+    when: ({ hasPlanner, prng }) => hasPlanner && !prng.chance(1, RANDOM_ONE_IN),
+    draw: ({ seed, options }) => drawSmall(seed, options),
+  },
+];
+
+interface FurtherRuns {
+  /** Absent: in every campaign. */
+  readonly when?: (draw: Draw) => boolean;
+  readonly run: (search: SeedSearch, draw: Draw) => void;
+}
+
+/** With the planner, the runs of each row follow in this order, until one fails. Most rows have none for most seeds. */
+const FURTHER_RUNS: readonly FurtherRuns[] = [
+  {
+    run: runSurvey,
+  },
+  {
+    when: ({ choices }) => choices.standalone !== true,
+    run: runDenseEnsembles,
+  },
+  {
+    when: ({ seed, choices }) =>
+      choices.standalone !== false && hasDefaults(choices) && seed % STANDALONE_DENSE_EVERY === 0,
+    run: (search, { seed }) => runDense(search, drawStandaloneDense(seed)),
+  },
+  {
+    run: (search, { seed, choices }) => runAlone(search, removalsOf(seed, choices)),
+  },
+  {
+    run: (search, { seed, choices }) => runAlone(search, drawProfiled(seed, choices)),
+  },
+  {
+    when: ({ choices }) => choices.standalone !== true,
+    run: (search, { seed, choices }) => runAlone(search, deposedLeaderOf(seed, choices)),
+  },
+  {
+    run: (search, { seed, choices }) => runAlone(search, incidentOf(seed, choices)),
+  },
+];
+
 /** The seed's first scenario. */
 export function scenarioOf(seed: number, choices: Choices): Scenario {
-  return { ...generate(seed, choices).scenario, failFast: true };
+  return failingFast(firstRunOf(drawOf(seed, choices)).scenario);
 }
 
-function generate(seed: number, choices: Choices): Partial<SearchOptions> & { scenario: Scenario } {
-  const { servers, planner = true, ...rest } = choices;
+function drawOf(seed: number, choices: Choices): Draw {
   const prng = new Prng(seed).fork("servers");
-  const options = { ...rest, ...drawServers(prng, servers) };
-  const name = planner ? undefined : CONFORMANCE_NAMES[(seed % PERIOD) - LONE_PROBES_FROM];
-  const probe = name && drawConformance(seed, name, options, choices.standalone === true);
-  if (probe !== undefined) return { scenario: probe };
-  if (!planner && hasRemovals(seed, choices)) return { scenario: drawWithRemovals(seed, choices) };
-  const profiled = planner ? undefined : drawProfiled(seed, choices);
-  if (profiled !== undefined) return { scenario: profiled };
-  const events = planner ? EVENTS_PER_SEED : 0;
-  const isDefault = hasDefaults(choices);
-  if (choices.standalone ?? (isDefault && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1))
-    return { scenario: drawStandalone(seed, choices), from: 0, events: events / 4 };
-  const nth = Math.floor(seed / STANDALONE_EVERY);
-  const dead = seed % STANDALONE_EVERY === DEAD_SESSION_AT ? drawDeadSession(seed, nth, options) : undefined;
-  if (dead !== undefined) return { scenario: dead };
-  const isUnconstrained = isDefault && planner && choices.standalone === undefined;
-  if (isUnconstrained && seed % PROCEDURE_EVERY === 0)
-    return { scenario: drawProcedure(seed), from: PROCEDURE_FROM, events, only: PROCEDURE_FAULTS };
-  if (isUnconstrained && seed % BUSY_EVERY === 0) return { scenario: drawBusy(seed) };
-  const small = planner && !prng.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
-  return { scenario: small ?? drawScenario(seed, options) };
+  return { seed, choices, hasPlanner: choices.planner !== false, options: drawOptions(choices, prng), prng };
 }
 
-function hasRemovals(seed: number, { only }: Choices): boolean {
-  return only?.includes("removeFiles") ?? new Prng(seed).fork("has removals").chance(1, REMOVALS_ONE_IN);
+function firstRunOf(draw: Draw): { readonly scenario: Scenario; readonly planning?: Planning } {
+  for (const row of FIRST_RUNS) {
+    const scenario = row.when(draw) ? row.draw(draw) : undefined;
+    if (scenario !== undefined) return { scenario, ...(draw.hasPlanner && row.planning && { planning: row.planning }) };
+  }
+  return { scenario: drawScenario(draw.seed, draw.options) };
 }
 
-function drawWithRemovals(seed: number, choices: Choices): Scenario {
-  const prng = new Prng(seed).fork("removals");
-  const { servers, standalone = hasDefaults(choices) && prng.chance(1, 5), ...rest } = choices;
-  const options = { ...rest, ...drawServers(prng, servers) };
-  const drawEnsemble = (): Scenario =>
-    prng.chance(1, 2) ? drawDense(seed, 0, options).scenario : drawScenario(seed, options);
-  return withRemovals(standalone ? drawStandalone(seed, options) : drawEnsemble(), prng, choices.only);
+function drawLoneProbe({ seed, choices, options }: Draw): Scenario | undefined {
+  const name = CONFORMANCE_NAMES[(seed % PERIOD) - LONE_PROBES_FROM];
+  return name && drawConformance(seed, name, options, choices.standalone === true);
 }
 
-/** Undefined for the seeds outside of {@link PROFILES}. */
-export function drawProfiled(seed: number, choices: Choices): Scenario | undefined {
-  const profile = PROFILES[Math.abs(seed) % PROFILES_EVERY];
-  if (profile === undefined) return undefined;
-  const prng = new Prng(seed).fork("profile");
-  const { servers, standalone = hasDefaults(choices) && prng.chance(1, 6), ...rest } = choices;
-  const options = { ...rest, ...drawServers(prng, servers) };
-  const drawn = standalone ? drawStandalone(seed, options, profile) : drawScenario(seed, options, profile);
-  const mayRemove = choices.only?.includes("removeFiles") ?? true;
-  return mayRemove && prng.chance(1, 5) ? withRemovals(drawn, prng, choices.only) : drawn;
-}
-
-function drawDeposed(seed: number, { servers, standalone, planner, ...rest }: Choices): Scenario | undefined {
-  const prng = new Prng(seed).fork("has a deposed leader");
-  if (standalone === true || planner === false || !prng.chance(1, DEPOSED_ONE_IN)) return undefined;
-  return drawDeposedLeader(seed, { ...rest, ...drawServers(prng, servers) });
-}
-
-/** Undefined for most seeds, and if the campaign has its own settings, which need not suit a wide-area network. */
-export function incidentOf(seed: number, choices: Choices): Scenario | undefined {
-  const { servers, only, planner, config, ensemble } = choices;
-  if (!new Prng(seed).fork("has an incident").chance(1, INCIDENT_ONE_IN)) return undefined;
-  if (planner === false || (config ?? ensemble) !== undefined) return undefined;
-  const prng = new Prng(seed).fork("incident servers");
-  const { standalone = hasDefaults(choices) && prng.chance(1, 10) } = choices;
-  return drawIncident(seed, { ...(only && { only }), ...drawServers(prng, servers) }, standalone);
-}
-
-function hasDefaults({ servers, only, config, ensemble }: Choices): boolean {
-  return [servers, only, config, ensemble].every((one) => one === undefined);
-}
-
-function runSurvey(search: SeedSearch, seed: number, choices: Choices): void {
-  const { servers, standalone, ...rest } = choices;
-  const options = { ...rest, ...drawServers(new Prng(seed).fork("servers"), servers) };
-  const isAny = standalone === undefined && hasDefaults(choices);
-  for (const one of surveyOf(seed, options, isAny ? "any" : standalone === true ? "standalone" : "ensemble"))
-    if (!search.hasFailed) search.runAlone(one);
+function runSurvey(search: SeedSearch, { seed, choices, options }: Draw): void {
+  const servers = allowsAny(choices) ? "any" : choices.standalone === true ? "standalone" : "ensemble";
+  for (const one of surveyOf(seed, options, servers)) if (!search.hasFailed) search.runAlone(one);
 }
 
 /** Adds dense runs to a seed's other runs, until they have spent their budget or one fails. */
-function runDense(search: SeedSearch, seed: number, { servers, ...rest }: Choices): void {
+function runDenseEnsembles(search: SeedSearch, { seed, choices }: Draw): void {
   const prng = new Prng(seed).fork("dense servers");
   for (let nth = 0, spent = 0; (isSurveySeed(seed) ? nth < 2 : spent < DENSE_EVENTS) && !search.hasFailed; nth++) {
-    const dense = drawDense(seed, nth, { ...rest, ...drawServers(prng, servers) });
-    search.runDense({ ...dense, scenario: { ...dense.scenario, failFast: true } });
+    runDense(search, drawDense(seed, nth, drawOptions(choices, prng)));
     spent += search.reports.at(-1)!.events;
   }
 }
 
-function drawServers(prng: Prng, range: Choices["servers"]): Pick<DrawOptions, "servers"> {
-  return range === undefined ? {} : { servers: range[0] + prng.below(range[1] - range[0] + 1) };
+function runDense(search: SeedSearch, dense: DenseRun): void {
+  search.runDense({ ...dense, scenario: failingFast(dense.scenario) });
+}
+
+function runAlone(search: SeedSearch, scenario: Scenario | undefined): void {
+  if (scenario !== undefined) search.runAlone(failingFast(scenario));
+}
+
+function failingFast(scenario: Scenario): Scenario {
+  return { ...scenario, failFast: true };
 }
 
 /** The scenario that fails in this seed with these planted bugs, or else its first one. */
@@ -202,27 +228,12 @@ export function exploreSeed(
   const options = { mutants, attach: () => onRun() };
   let search: SeedSearch | undefined;
   try {
-    const { scenario: first, ...limits } = generate(seed, choices);
-    search = new SeedSearch(
-      { ...first, failFast: true },
-      { ...options, only: choices.only, from: 0, events: 0, ...limits },
-    );
+    const draw = drawOf(seed, choices);
+    const { scenario: first, planning } = firstRunOf(draw);
+    search = new SeedSearch(failingFast(first), { ...options, only: choices.only, from: 0, events: 0, ...planning });
     search.run();
-    if (choices.planner !== false) runSurvey(search, seed, choices);
-    if (choices.planner !== false && choices.standalone !== true) runDense(search, seed, choices);
-    const isAny = choices.planner !== false && choices.standalone !== false && hasDefaults(choices);
-    if (isAny && seed % STANDALONE_DENSE_EVERY === 0 && !search.hasFailed) {
-      const dense = drawStandaloneDense(seed);
-      search.runDense({ ...dense, scenario: { ...dense.scenario, failFast: true } });
-    }
-    if (choices.planner !== false && hasRemovals(seed, choices) && !search.hasFailed)
-      search.runAlone({ ...drawWithRemovals(seed, choices), failFast: true });
-    const profiled = choices.planner === false || search.hasFailed ? undefined : drawProfiled(seed, choices);
-    if (profiled !== undefined) search.runAlone({ ...profiled, failFast: true });
-    const deposed = search.hasFailed ? undefined : drawDeposed(seed, choices);
-    if (deposed !== undefined) search.runAlone({ ...deposed, failFast: true });
-    const incident = search.hasFailed ? undefined : incidentOf(seed, choices);
-    if (incident !== undefined) search.runAlone({ ...incident, failFast: true });
+    for (const { when, run } of draw.hasPlanner ? FURTHER_RUNS : [])
+      if (!search.hasFailed && (when?.(draw) ?? true)) run(search, draw);
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =

@@ -8,7 +8,7 @@ import { parseJson } from "../base/json.ts";
 import type { Schema } from "../base/schema.ts";
 import { count, flag, millis, oneOf, text, whole } from "../base/schema.ts";
 import type { Coverage } from "../search/coverage.ts";
-import type { Choices } from "./explore-seed.ts";
+import type { Choices } from "./choices.ts";
 import { exploreSeed } from "./explore-seed.ts";
 import { fingerprint } from "./fingerprint.ts";
 import type { Violation } from "../run/report.ts";

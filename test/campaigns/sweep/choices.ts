@@ -3,7 +3,7 @@ import { Prng } from "../../../core/base/prng.ts";
 import { pick } from "../../../sim/base/random.ts";
 import { drawSettings } from "../../../sim/explore/draw-settings.ts";
 import { hasStandaloneFault } from "../../../sim/explore/draw-standalone.ts";
-import type { Choices } from "../../../sim/explore/explore-seed.ts";
+import type { Choices } from "../../../sim/explore/choices.ts";
 import type { Settings } from "../../../sim/explore/settings.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { FAULT_KINDS } from "../../../sim/faults/table.ts";

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { exploreSeed, incidentOf } from "../../../sim/explore/explore-seed.ts";
+import { exploreSeed } from "../../../sim/explore/explore-seed.ts";
+import { incidentOf } from "../../../sim/explore/occasional-runs.ts";
 import { readScenario, writeScenario } from "../../../sim/index.ts";
 
 const incidents = (choices) => Array.from({ length: 250 }, (_, seed) => incidentOf(seed, choices) ?? []).flat();

@@ -5,7 +5,7 @@ import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/co
 import { parseConfig } from "../../../net/config/file.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { drawSettings } from "../../../sim/explore/draw-settings.ts";
-import { drawProfiled } from "../../../sim/explore/explore-seed.ts";
+import { drawProfiled } from "../../../sim/explore/occasional-runs.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { drawScenario, readScenario, scenario } from "../../../sim/index.ts";
 import { ENSEMBLE_TABLE, NOT_SETTABLE, SERVER_TABLE } from "../../../sim/scenario/setting-table.ts";
