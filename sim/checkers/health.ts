@@ -58,6 +58,12 @@ export class Health implements Observer {
     );
   }
 
+  /** When the effects of the faults on `host` itself had ended at the latest. */
+  affectedUntil(host: string): Micros {
+    const own = this.#affected.filter(({ affects }) => affects(host, host));
+    return own.reduce((last, { to }) => Math.max(last, to + this.#aftermath), 0);
+  }
+
   onRole(host: string, role: RoleName, epoch: number): void {
     this.onExit(host);
     if (epoch === 0 || role === "readonly") return;

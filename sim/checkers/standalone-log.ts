@@ -28,6 +28,8 @@ export class StandaloneLog implements Observer {
   readonly #report: ReportViolation;
   /** The log, in order: entry i has the zxid i + 1 after {@link #base}. Entries lost in recovery are removed. */
   #entries: TxnEntry[] = [];
+  /** The txns before the last restore. */
+  #earlier: readonly TxnEntry[] = [];
   /** The state before the log's first entry: the empty tree, or the last restored one. */
   #base: TreeModel = new TreeModel();
   readonly #backups: Map<number, TreeModel> = new Map([[0, new TreeModel()]]);
@@ -42,6 +44,8 @@ export class StandaloneLog implements Observer {
   #acknowledged = 0;
   /** The newest zxid that the server has recovered, or reported as durable since it started. */
   #durable = 0;
+  /** The zxid of the server's tree. */
+  #applied = 0;
   /** Entries after this zxid are being truncated. They are kept here, because a crash may still undo the truncation. */
   #truncatingAfter = NOT_TRUNCATING;
   /** The state at the last recovery, without later entries. */
@@ -63,6 +67,10 @@ export class StandaloneLog implements Observer {
     this.#noteAcknowledged(zxid);
   }
 
+  onApplied(_host: string, zxid: number): void {
+    this.#applied = zxid;
+  }
+
   onBackup(zxid: number): void {
     this.#backups.set(zxid, this.modelAt(zxid));
   }
@@ -75,6 +83,12 @@ export class StandaloneLog implements Observer {
   /** The txns since the last restore. */
   get entries(): readonly TxnEntry[] {
     return this.#entries;
+  }
+
+  /** The txns that have taken effect, from the first one on. Later entries may still be discarded. */
+  history(): TxnEntry[] {
+    const last = Math.max(this.#applied, this.#acknowledged);
+    return [...this.#earlier, ...this.#entries.filter(({ header }) => header.zxid <= last)];
   }
 
   get #last(): number {
@@ -151,11 +165,13 @@ export class StandaloneLog implements Observer {
     this.recoveries++;
     const recovered = tree.lastProcessedZxid;
     if (recovered === this.#stored?.lastZxid) {
+      this.#earlier = this.history();
       [this.#base, this.#model, this.#entries] = [this.#stored, this.#stored.clone(), []];
       this.restored.add(recovered);
       this.#noteAcknowledged(recovered);
     }
     this.#stored = undefined;
+    this.#applied = recovered;
     const base = this.#base.lastZxid;
     if (recovered < this.#acknowledged) {
       return this.#report(

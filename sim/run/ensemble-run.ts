@@ -35,6 +35,8 @@ import { afterDelays, runUntil, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
 import { Reasons } from "../checkers/reasons.ts";
 import { LeaderLog } from "./leader-log.ts";
+import { committedUpTo } from "./results/ensemble-history.ts";
+import { ResultChecks } from "./results/result-checks.ts";
 import { accountOf } from "./account.ts";
 import { serverClassesOf } from "./server-classes.ts";
 import { watchLogTiming } from "../checkers/log-timing.ts";
@@ -61,6 +63,7 @@ export class EnsembleRun {
   readonly skippedPhases: string[] = [];
   /** The invariants that are suspended, because a fault such as a lost disk is beyond Zab's fault model. */
   readonly waivers: WaiverTracker;
+  readonly results: ResultChecks;
   /** Scripted clients and peers. They may break some invariants on purpose. */
   readonly probes: ProbeRunner;
   readonly operator: Operator;
@@ -108,6 +111,15 @@ export class EnsembleRun {
       }),
     });
     const report = (this.report = this.verdict.report);
+    this.results = new ResultChecks({
+      workload: () => this,
+      waivers: this.waivers,
+      hasBudget: options.budget !== undefined,
+      verdict: this.verdict,
+      now: () => this.ensemble.world.now,
+      committed: () => committedUpTo(this.checkers.commits.newest, this),
+    });
+    this.waivers.onChange = () => this.results.noteWaivers();
     this.probes = createProbes(scenario, report);
     this.crossings = new Crossings(scenario, () => this.ensemble.world.now);
     this.checkers = runCheckers(this, (host) => this.#peers.get(host), options);
@@ -117,6 +129,7 @@ export class EnsembleRun {
       ...serverOptionsOf(scenario, this.probes.audit),
       listeners: [
         ...this.waivers.observers,
+        this.results,
         ...this.checkers.listeners,
         this.marks,
         this.crossings,
@@ -158,6 +171,7 @@ export class EnsembleRun {
 
   toReport(): Report {
     const { world } = this.ensemble;
+    for (const [name, times] of this.results.premises) this.premises.set(name, times);
     for (const checker of this.checkers.all) this.premises.set(checker.name, checker.premises);
     this.premises.set(STEP_PREMISE, this.checkers.steps.premises);
     this.premises.set(RECOVERY_PREMISE, this.checkers.recoveries.premises);
@@ -171,7 +185,7 @@ export class EnsembleRun {
     this.premises.set("P1", this.probes.count);
     if (this.verdict.hasStalled) this.marks.mark("too many damaged to repair");
     this.marks.countClientMarks(this.history);
-    const uncheckedSteps = [...this.checkers.steps.unchecked, ...this.unchecked];
+    const uncheckedSteps = [...this.checkers.steps.unchecked, ...this.results.unchecked, ...this.unchecked];
     return {
       hash: world.hash,
       ...this.verdict.result(),

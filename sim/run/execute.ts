@@ -22,8 +22,6 @@ import { checkExpectations, expectationsEndOf } from "./expectations.ts";
 import { departuresOf, formatDepartures } from "./account-notes.ts";
 import { checkOpenSteps, openStepsOf } from "./unanswered-steps.ts";
 
-const AFTER_LOSS = "the clients' results, after a loss of data";
-
 export function execute(given: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
   const report = simulate(given, options, createProbes);
   if (options.requireFaults !== true || report.violation !== undefined) return report;
@@ -54,7 +52,7 @@ function runPhases(run: EnsembleRun): void {
   awaitExpectations(run);
   checkAgreementAfterLoss(run);
   // Clients that have seen lost writes are never served again, and histories need not converge.
-  if (!mustHold(run.waivers, "L1")) return void run.unchecked.push(AFTER_LOSS);
+  if (!mustHold(run.waivers, "L1")) return checkFinalHistory(run);
   if (run.has("service")) awaitAftereffects(run);
   if (!run.isOver) run.history.beginClosingChecks();
   if (run.has("service")) serveClients(run);
@@ -63,9 +61,7 @@ function runPhases(run: EnsembleRun): void {
   stayHealthy(run);
   failLeader(run);
   converge(run);
-  // The last restarts may have exposed a corrupt file.
-  if (mustHold(run.waivers, "L1")) checkFinalHistory(run);
-  else run.unchecked.push(AFTER_LOSS);
+  checkFinalHistory(run);
   // Conformance probes forge histories.
   run.checkers.states.isOff = true;
   run.stopStepChecks();

@@ -1,8 +1,11 @@
 /**
  * Runs a scenario on a standalone server. Every reply and every recovery is checked against the log. After the faults
- * heal (`calmAt`) clients must be served, and the server must stop gracefully and recover once more (invariant L1).
+ * heal (`calmAt`) clients must be served, and the server must stop gracefully and recover once more (invariant L1). The
+ * final checks are those of an ensemble.
  */
 import type { Millis } from "../../core/actor.ts";
+import { epochOf } from "../../core/base/zxid.ts";
+import type { Zxid } from "../../core/base/zxid.ts";
 import { DISK_RETRY_INTERVAL } from "../../core/limits.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import { Code } from "../../core/protocol/codes.ts";
@@ -13,7 +16,6 @@ import type { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";
 import { Ensemble } from "../ensemble/ensemble.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import { checkHistory, rulesOf } from "../checkers/history/check-history.ts";
 import { aftereffectsOf, expiryLimitOf, serviceLimitOf, workLimitOf } from "../scenario/bounds.ts";
 import { Crossings } from "./crossings.ts";
 import { checkAftermath } from "./phases/aftermath.ts";
@@ -22,9 +24,6 @@ import { Operator } from "./operator.ts";
 import type { Report, RunOptions } from "./report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
-import { checkRestores } from "../checkers/history/restores.ts";
-import { checkListeners } from "../checkers/library/listeners.ts";
-import type { RestoreCall } from "../workload/admin.ts";
 import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
 import { livenessSteps } from "../workload/liveness-steps.ts";
@@ -52,6 +51,9 @@ import { checkOpenSteps, openStepsOf } from "./unanswered-steps.ts";
 import { accountOf } from "./account.ts";
 import { NOTICED_WITHIN, RemovedFiles } from "../checkers/removed-files.ts";
 import { serverClassesOf } from "./server-classes.ts";
+import { checkState } from "./results/check-state.ts";
+import { ResultChecks } from "./results/result-checks.ts";
+import { StandaloneHistory } from "./results/standalone-history.ts";
 import { watchLogTiming } from "../checkers/log-timing.ts";
 
 const SERVER = "server1";
@@ -99,6 +101,16 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     { now: (): number => world.now, isStandalone: () => true, serverOf, hasClosed },
     reportStep,
   );
+  const served = new StandaloneHistory({ scenario, world: () => world, log, admin });
+  const results: ResultChecks = new ResultChecks({
+    workload: () => ({ scenario, history, admin }),
+    waivers,
+    hasBudget: options.budget !== undefined,
+    verdict,
+    now: () => world.now,
+    committed: () => served.committed(),
+  });
+  waivers.onChange = () => results.noteWaivers();
   const ensemble: Ensemble = new Ensemble({
     ...serverOptionsOf(scenario, probes.audit),
     servers: 1,
@@ -106,6 +118,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       ...waivers.observers,
       files,
       log,
+      ...served.observers,
       disks,
       periodic,
       new Fallbacks(disks, report, recoveries.explainDigest),
@@ -136,9 +149,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   });
   const derived = new DerivedState(world, verdict.reportLatent, timing);
   const server = world.host(SERVER);
-  const history = new ClientHistory(
+  const history: ClientHistory = new ClientHistory(
     () => world.now,
-    () => 0,
+    // Each restore begins an epoch.
+    () => epochOf(Math.max(0, ...log.restored) as Zxid),
   );
   history.onAnswer = (call) => log.acknowledge(call);
   deadSessions.watch(history);
@@ -200,7 +214,13 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   // The server then refuses to start, or refuses the clients that have seen the lost txns.
   const hasLostData = (): boolean =>
     now() > scenario.calmAt + AFTER_LOSS && (operator.refusing.size > 0 || !mustHold(waivers, "L1"));
-  const checkLiveness = (): void => {
+  const unchecked: string[] = [];
+  const fails = (what: string): false => {
+    report("L1", finding`${what}`);
+    return false;
+  };
+  /** Returns whether the server serves its clients again. */
+  const checkService = (): boolean => {
     const healedAt = world.now;
     ensemble.heal();
     ensemble.start(SERVER, ...clientsOf(scenario));
@@ -210,50 +230,59 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     const isFinished = (): boolean => settled() || (hasLostData() && openStepsOf(scenario, history).length === 0);
     expect("clients do not finish", isFinished, workLimitOf(scenario) + WAIT_LIMIT);
     awaitExpectations();
-    if (hasLostData() && !settled()) return report("L1", finding`clients do not finish`);
-    if (verdict.isOver) return;
+    if (hasLostData() && !settled()) return fails("clients do not finish");
+    if (verdict.isOver) return false;
     history.beginClosingChecks();
     // The first attempt may only discover a half-open connection.
     const [isDelayed, serve] = [world.delayLeft > 0, (): boolean => serveAll() || serveAll()];
     const serveAfterDelays = (): boolean => isDelayed && (run(world.delayLeft, () => false), serve());
-    if (!serve() && !serveAfterDelays()) return report("L1", finding`a request gets no reply after all faults healed`);
+    if (!serve() && !serveAfterDelays()) return fails("a request gets no reply after all faults healed");
     if (refusedSince(healedAt)) {
       // The server notices free space at its next retry.
       run(2 * DISK_RETRY_INTERVAL, () => false);
       const retriedAt = world.now;
-      if (!serveAll() || refusedSince(retriedAt))
-        return report("L1", finding`writes are refused although the disk has room`);
+      if (!serveAll() || refusedSince(retriedAt)) return fails("writes are refused although the disk has room");
     }
     if (!verdict.isOver && hasAftermath) stayHealthy();
     if (!verdict.isOver) probes.runClients(ensemble);
+    return true;
+  };
+  const checkLiveState = (): void => {
+    const state = serverOf();
+    if (verdict.isOver || !results.mustHold) return;
+    if (state === undefined) return void unchecked.push("the final state of a server that does not start");
+    const model = log.modelAt(state.tree.lastProcessedZxid);
+    const [committed, reapingSince] = [served.committed(), served.reapingSince()];
+    checkState({ scenario, ensemble, committed, model, databaseOf: () => state, reapingSince }, report);
+  };
+  const restart = (): void => {
     // The restart discards what the faults have left behind.
     derived.auditAll();
     ensemble.stop(SERVER);
     expect("the server does not stop when asked to", () => !server.running);
     expect("the server does not restart", () => server.running && checkedRun === server.runs);
     stopChecks();
+  };
+  const runPhases = (): void => {
+    run(scenario.calmAt, () => false);
+    if (verdict.isOver) return awaitExpectations();
+    const serves = checkService();
+    checkLiveState();
+    if (serves) restart();
+    if (results.mustHold) verdict.checkHistory(() => results.checkAll(served.committed()));
+    results.conclude();
+    if (!serves) return;
     if (!verdict.isOver && operator.refusing.size === 0) probes.runConformance(ensemble, disks);
     checkBusyWaiting(ensemble, report);
   };
 
   ensemble.initialize();
   ensemble.start();
-  run(scenario.calmAt, () => false);
-  if (verdict.isOver) awaitExpectations();
-  else checkLiveness();
-  // A zxid is used again if a crash came before the commit point, so only its last use can have taken effect.
-  const isLastUse = (zxid: number, restore: RestoreCall): boolean =>
-    admin.restores.findLast(({ stored }) => stored.includes(zxid)) === restore;
-  checkRestores(admin.restores, history.calls, (zxid, one) => log.restored.has(zxid) && isLastUse(zxid, one), report);
-  // A restore replaces the log, so the earlier changes are unknown.
-  const rules = { skipAcl: scenario.config.skipAcl ?? false, restoredAt: Infinity, report };
-  if (log.restored.size === 0) checkListeners(history.callers, log.entries, rules);
-  // Sessions that begin while the disk is full are local.
-  if (hasAftermath && !verdict.isOver && log.restored.size === 0)
-    checkHistory(history, log.entries, { ...rulesOf(scenario), localSessions: true, mayRefuseWrites: true, report });
+  runPhases();
   marks.countClientMarks(history);
   const { acknowledgements, lost, kept } = log;
   const premises = new Map(Object.entries({ recoveries: log.recoveries, acknowledgements, lost, kept }));
+  for (const [name, times] of results.premises) premises.set(name, times);
   premises
     .set(STEP_PREMISE, handshakes.premises)
     .set(RECOVERY_PREMISE, recoveries.premises)
@@ -263,7 +292,8 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   timing.addPremises(premises);
   const uncheckedSteps = [
     handshakes.unchecked,
-    log.restored.size > 0 && history.callers.length > 0 && "the library's listeners in a run with a restore",
+    ...results.unchecked,
+    ...unchecked,
     probes.conformance.length > 0 && "the steps during conformance probes",
   ].filter((part) => typeof part === "string");
   return {

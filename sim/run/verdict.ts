@@ -58,8 +58,8 @@ export class Verdict {
   };
 
   /** Ends the run, whatever its faults have waived. */
-  readonly reportUnexcused: ReportViolation = (invariant, found) => {
-    this.#violation ??= violationOf(invariant, found, this.#run.now());
+  readonly reportUnexcused: ReportViolation = (invariant, found, when = this.#run.now()) => {
+    this.#violation ??= violationOf(invariant, found, when);
   };
 
   readonly reportStep: ReportStep = (invariant, found, countsQuorum = false) => {

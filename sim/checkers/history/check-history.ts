@@ -9,6 +9,7 @@ import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
+import type { Micros } from "../../base/time.ts";
 import { statOf } from "../../model/reply-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
@@ -16,6 +17,7 @@ import type { ClientHistory } from "../../workload/history.ts";
 import { searchForOrder, searchWithReads } from "./linearizable.ts";
 import { ReadsAndWatches } from "./reads-and-watches.ts";
 import { checkRealTime } from "./real-time.ts";
+import { RestoredModel } from "./restored-model.ts";
 import { checkSyncs } from "./syncs.ts";
 import type { HistoryOptions } from "./txns.ts";
 import { PREMISES, isRefused } from "./txns.ts";
@@ -57,23 +59,13 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
   });
   const reads = new ReadsAndWatches(history.connections, model, options, count);
   const globalSessions = new Set<bigint>();
-  const isLocal = (session: bigint): boolean => options.localSessions && !globalSessions.has(session);
+  const mayBeLocal = (session: bigint): boolean =>
+    options.localSessions || beginningOf(session, history) >= (options.diskFaultAt ?? Infinity);
+  const isLocal = (session: bigint): boolean => !globalSessions.has(session) && mayBeLocal(session);
   const writes = new Writes(history.calls, model, options, count, isLocal);
   const { restored = [] } = options;
-  const backups = new Map<number, TreeModel>();
-  let restores = 0;
-  /** Saves the states that were backed up before the zxid `next`, and applies the restores before it. */
-  const advanceTo = (next: number): void => {
-    for (;;) {
-      const restore = restored[restores];
-      const limit = Math.min(next, restore?.zxid ?? Infinity);
-      for (const { backup } of restored) if (backup < limit && !backups.has(backup)) backups.set(backup, model.clone());
-      if (restore === undefined || restore.zxid > next) return;
-      reads.checkUntil(restore.zxid);
-      model.restore(backups.get(restore.backup)!, restore.zxid);
-      restores++;
-    }
-  };
+  const restores = new RestoredModel(model, restored);
+  const advanceTo = (next: number): void => restores.advanceTo(next, (limit) => reads.checkUntil(limit));
   for (const entry of txns) {
     const { header } = entry;
     advanceTo(header.zxid);
@@ -108,6 +100,11 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
   checkSyncs(history.calls, isNoWrite, report, count);
   searchWithReads(searched, report, count);
   return { model, premises };
+}
+
+/** When its client heard of the session. The sessions of probes are not recorded. */
+function beginningOf(session: bigint, { connections }: ClientHistory): Micros {
+  return connections.find((one) => one.session === session)?.began ?? -Infinity;
 }
 
 /** Why a server must not remove this container or TTL node yet; undefined if it may (Java: ContainerManager). */

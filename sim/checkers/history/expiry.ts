@@ -28,9 +28,15 @@ interface Join {
   readonly at: Micros;
 }
 
+/** The server that orders the txns, and since when it has. */
+export interface Term {
+  readonly host: string;
+  readonly since: Micros;
+}
+
 /** Records each epoch's leader, who tried to join it, and when each txn was proposed and committed. */
 export class Terms implements Observer {
-  readonly leaders: Map<number, { readonly host: string; readonly since: Micros }> = new Map();
+  readonly leaders: Map<number, Term> = new Map();
   readonly proposed: Map<number, Micros> = new Map();
   readonly committed: Map<number, Micros> = new Map();
   /** The txns that their own leader committed. The others were in a later leader's initial history. */
@@ -38,24 +44,28 @@ export class Terms implements Observer {
   /** The attempts after which the server has not served. */
   readonly unfinishedJoins: Set<Join> = new Set();
   readonly #lastJoins: Map<string, Join> = new Map();
-  readonly #now: () => Micros;
+  protected readonly now: () => Micros;
 
   constructor(now: () => Micros) {
-    this.#now = now;
+    this.now = now;
+  }
+  /** The term in which this txn was proposed. */
+  termOf(zxid: number): Term | undefined {
+    return this.leaders.get(epochOf(zxid as Zxid));
   }
   onEstablished(host: string, epoch: number): void {
-    this.leaders.set(epoch, { host, since: this.#now() });
+    this.leaders.set(epoch, { host, since: this.now() });
   }
   onProposed(_host: string, zxid: number): void {
-    this.proposed.set(zxid, this.#now());
+    this.proposed.set(zxid, this.now());
   }
   onCommitted(host: string, zxid: number): void {
     if (this.committed.has(zxid)) return;
-    this.committed.set(zxid, this.#now());
+    this.committed.set(zxid, this.now());
     if (this.leaders.get(epochOf(zxid as Zxid))?.host === host) this.committedByProposer.add(zxid);
   }
   onElected(host: string, leader: number): void {
-    const join = { leader: nameOf(leader), at: this.#now() };
+    const join = { leader: nameOf(leader), at: this.now() };
     this.#lastJoins.set(host, join);
     if (join.leader !== host) this.unfinishedJoins.add(join);
   }
@@ -66,15 +76,41 @@ export class Terms implements Observer {
   }
 }
 
+/**
+ * A standalone server reports no epoch, proposal or commit. It proposes a txn when it logs it, and commits it when it
+ * applies it. Each start and each restore begins a term, because it gives every session its whole timeout again.
+ */
+export class StandaloneTerms extends Terms {
+  current: Term | undefined;
+  readonly #terms: Map<number, Term | undefined> = new Map();
+
+  override termOf(zxid: number): Term | undefined {
+    return this.#terms.get(zxid);
+  }
+  onRecovered(host: string): void {
+    this.current = { host, since: this.now() };
+  }
+  /** The zxids that a crash or a full disk has lost are used again. */
+  onLogged(host: string, zxid: number): void {
+    this.onProposed(host, zxid);
+    this.committed.delete(zxid);
+    this.#terms.set(zxid, this.current);
+  }
+  onApplied(host: string, zxid: number): void {
+    this.onCommitted(host, zxid);
+  }
+}
+
 /** Returns how many sessions expired. `Terms` and `Health` must have watched the whole run. */
 export function checkExpiry(
   txns: readonly TxnEntry[],
   { calls, keepAlives, connections }: Pick<ClientHistory, "calls" | "keepAlives" | "connections">,
-  { leaders, proposed }: Terms,
+  terms: Terms,
   health: Health,
   scenario: Scenario,
   report: ReportViolation,
 ): number {
+  const { leaders, proposed } = terms;
   const sessions = new Map<bigint, { readonly timeout: Millis; since: Micros }>();
   const clockRate = clockRateOf(scenario);
   const touchReportTakes = touchDelayOf(scenario) * MICROS_PER_MILLI;
@@ -101,7 +137,7 @@ export function checkExpiry(
     if (txn.type === OpCode.createSession) sessions.set(clientId, { timeout: txn.timeOut, since: at });
     const session = sessions.get(clientId);
     const epoch = epochOf(zxid as Zxid);
-    const leader = leaders.get(epoch);
+    const leader = terms.termOf(zxid);
     if (session === undefined || leader === undefined) continue;
     // Server-generated requests have cxid 0. A failed request may have come over a connection that the client had left.
     if (cxid !== 0 && txn.type !== OpCode.error && !isSessionRefusal(entry)) session.since = at;

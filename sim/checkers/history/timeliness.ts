@@ -15,7 +15,7 @@ import type { ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 
 /** For how long a read may lack the txn `missed`, which was committed at `since`. */
-type Staleness = (read: Call, missed: number, since: Micros) => Millis;
+export type Staleness = (read: Call, missed: number, since: Micros) => Millis;
 
 export function allowedStaleness(terms: Terms, limits: StaleReadLimits): Staleness {
   return ({ server, epoch, asked }, missed, since) => {

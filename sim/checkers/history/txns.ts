@@ -3,6 +3,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Millis } from "../../../core/actor.ts";
+import type { Micros } from "../../base/time.ts";
 import type { Rules } from "../../model/request-model.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 
@@ -58,8 +59,8 @@ export interface HistoryOptions extends Rules {
   readonly firstCounter: number;
   /** The limit for the reply to a multiRead is low enough to be reached. */
   readonly limitsMultiRead?: boolean;
-  /** A full disk makes a standalone server refuse writes without a txn. */
-  readonly mayRefuseWrites?: boolean;
+  /** The first disk fault of a standalone server. From then on it may refuse writes without a txn, and open local sessions. */
+  readonly diskFaultAt?: Micros;
   /** The restores among the txns, in order. */
   readonly restored?: readonly Restored[];
   readonly juteMaxBuffer?: number | undefined;

@@ -126,7 +126,7 @@ export class Writes {
       for (const call of calls.values()) {
         if (call.answered === Infinity) continue;
         if (call.err !== Code.OK) {
-          if (this.#zxids.has(call) || this.#mayRefuseWith(call.err)) continue;
+          if (this.#zxids.has(call) || this.#mayRefuse(call)) continue;
           this.#report(
             "C7",
             finding`${formatCall(call)} returned ${codeName(call.err)} and is not in the history`,
@@ -146,10 +146,12 @@ export class Writes {
   }
 
   /** Whether a server may return this error without a txn (limit: refused-requests). */
-  #mayRefuseWith(err: number): boolean {
+  #mayRefuse({ err, answered }: Call): boolean {
+    const { localSessions, diskFaultAt = Infinity } = this.#options;
+    const followsDiskFault = answered >= diskFaultAt;
     if (err === Code.THROTTLEDOP) return true;
-    if (err === Code.NOTREADONLY) return this.#options.mayRefuseWrites === true;
-    return this.#options.localSessions && REFUSALS_WITHOUT_TXN.has(err);
+    if (err === Code.NOTREADONLY) return followsDiskFault;
+    return (localSessions || followsDiskFault) && REFUSALS_WITHOUT_TXN.has(err);
   }
 
   /** Probes have sessions too, whose requests are not recorded. */

@@ -10,6 +10,8 @@ import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Rules } from "../../model/request-model.ts";
 import { mayDo } from "../../model/request-model.ts";
 import { Groups } from "../../base/groups.ts";
+import { RestoredModel } from "../history/restored-model.ts";
+import type { Restored } from "../history/txns.ts";
 import { ObservationIndex } from "./observations.ts";
 import { ancestorsOf, parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { CallerLog, Listener, ListenerCall, Observation } from "../../workload/library/caller-log.ts";
@@ -27,8 +29,8 @@ interface Change {
 }
 
 export interface ListenerOptions extends Pick<Rules, "skipAcl"> {
-  /** The zxid of the first restore, or Infinity. A restore changes the tree without events, so the check ends there. */
-  readonly restoredAt: number;
+  /** A restore changes the tree without events, so the check of a listener ends at the next one. */
+  readonly restored?: readonly Restored[];
   readonly report: ReportViolation;
 }
 
@@ -42,7 +44,22 @@ export function checkListeners(
   txns: readonly TxnEntry[],
   options: ListenerOptions,
 ): number {
-  const { restoredAt, report } = options;
+  const bounds = [-Infinity, ...(options.restored ?? []).map(({ zxid }) => zxid)];
+  let checked = 0;
+  for (const [i, from] of bounds.entries())
+    checked += checkBetween(logs, txns, from, bounds[i + 1] ?? Infinity, options);
+  return checked;
+}
+
+/** Checks the listeners that were set from the zxid `from` on, and before the restore at `restoredAt`. */
+function checkBetween(
+  logs: readonly CallerLog[],
+  txns: readonly TxnEntry[],
+  from: number,
+  restoredAt: number,
+  options: ListenerOptions,
+): number {
+  const { restored = [], report } = options;
   let coveredBy: ((listener: Listener) => readonly Change[]) | undefined;
   let checked = 0;
   for (const { client, observations: all } of logs) {
@@ -51,9 +68,14 @@ export function checkListeners(
     checkOrder(client, observations, report);
     const index = new ObservationIndex(observations);
     for (const [i, one] of observations.entries()) {
-      if (one.kind !== "set") continue;
+      if (one.kind !== "set" || one.listener.since < from) continue;
       checked++;
-      coveredBy ??= byWatch(changesOf(txns.filter(({ header }) => header.zxid < restoredAt)));
+      coveredBy ??= byWatch(
+        changesOf(
+          txns.filter(({ header }) => header.zxid < restoredAt),
+          restored,
+        ),
+      );
       const wasSuppressed = ({ zxid, path, acl }: Change): boolean =>
         observations.slice(0, i).some((earlier) => {
           const other = earlier.kind === "set" ? earlier.listener : undefined;
@@ -100,7 +122,7 @@ function upTo(changes: readonly Change[], last: number): Change[] {
   return changes.slice(0, end < 0 ? undefined : end);
 }
 
-function changesOf(txns: readonly TxnEntry[]): Change[] {
+function changesOf(txns: readonly TxnEntry[], restored: readonly Restored[]): Change[] {
   const changes: Change[] = [];
   const model = new TreeModel((path, change, { acl }) => {
     const zxid = model.lastZxid;
@@ -109,7 +131,9 @@ function changesOf(txns: readonly TxnEntry[]): Change[] {
     const parent = parentOf(path);
     changes.push({ zxid, type: EventType.nodeChildrenChanged, path: parent, acl: model.nodes.get(parent)?.acl ?? acl });
   });
+  const restores = new RestoredModel(model, restored);
   for (const entry of txns) {
+    restores.advanceTo(entry.header.zxid);
     model.apply(entry);
     const { header, txn } = entry;
     if (txn.type === OpCode.setACL) changes.push({ zxid: header.zxid, type: NEW_ACL, path: txn.path, acl: txn.acl });

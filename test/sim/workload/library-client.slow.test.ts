@@ -75,7 +75,7 @@ test("K2: an event must not overtake the result of an earlier reply on its conne
   const violationsOf = (...observations: (typeof event | typeof result | { kind: "disconnected" })[]): string[] => {
     const found: string[] = [];
     const report = (invariant: string): void => void found.push(invariant);
-    checkListeners([{ client: "client1", observations }], [], { skipAcl: false, restoredAt: Infinity, report });
+    checkListeners([{ client: "client1", observations }], [], { skipAcl: false, report });
     return found;
   };
   expect(violationsOf(event, result)).toEqual(["K2"]);

@@ -1,0 +1,101 @@
+/**
+ * Decides when the clients' results are checked. A loss of data can replace the history, and waives the check at the end
+ * of the run. So the results so far are also checked at the first loss, and when their own waiver begins. No waiver
+ * excuses what those checks find.
+ */
+import type { ServerMark } from "../../../core/actor.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import type { Micros } from "../../base/time.ts";
+import { mustHold } from "../../checkers/waivers/exceptions.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
+import type { Waivers } from "../../faults/waivers.ts";
+import { isWaived } from "../../faults/waivers.ts";
+import type { Verdict } from "../verdict.ts";
+import type { CheckedResults, Committed, Workload } from "./check-results.ts";
+import { checkResults } from "./check-results.ts";
+import { UNCHECKED_RESULTS } from "./unchecked.ts";
+
+interface Setup {
+  /** It is read only once the run has begun. */
+  readonly workload: () => Workload;
+  readonly waivers: Waivers;
+  /** The caller has chosen the waivers, and they apply from the start. */
+  readonly hasBudget: boolean;
+  readonly verdict: Verdict;
+  readonly now: () => Micros;
+  /** The history up to the newest commit; undefined if it cannot be reconstructed. */
+  readonly committed: () => Committed | undefined;
+}
+
+/** `damaged`: data may be lost, but the results must still be right. `over`: no further early check follows. */
+type Phase = "intact" | "damaged" | "over";
+
+export class ResultChecks implements Observer {
+  /** The counts of the latest check, which has repeated the earlier ones. */
+  premises: ReadonlyMap<string, number> = new Map();
+  /** What the checks have left out. */
+  readonly unchecked: string[] = [];
+  readonly #setup: Setup;
+  #phase: Phase;
+  /** The first violation of an early check. It waits for the end, so that it changes no trace. */
+  #found: Parameters<ReportViolation> | undefined;
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+    this.#phase = setup.hasBudget ? "over" : "intact";
+  }
+
+  /** False once a waiver covers the clients' results. */
+  get mustHold(): boolean {
+    return mustHold(this.#setup.waivers, "C7");
+  }
+
+  /** Call it whenever a waiver may have begun. */
+  noteWaivers(): void {
+    if (this.#phase === "over") return;
+    const { givesUp } = this.#setup.waivers;
+    // Of the invariants about results, a gap in a history waives only E1.
+    if (!mustHold({ givesUp }, "C7") || !mustHold({ givesUp }, "E1")) this.#checkEarly("over");
+    else if (this.#phase === "intact" && isWaived({ givesUp }, "memory")) this.#checkEarly("damaged");
+  }
+
+  onMark(_host: string, mark: ServerMark): void {
+    if (mark === "lossAccepted" && this.#phase === "intact") this.#checkEarly("damaged");
+  }
+
+  /** The check at the end of the run. */
+  checkAll(committed: Committed): CheckedResults {
+    const workload = this.#setup.workload();
+    const checked = checkResults(workload, committed, this.#setup.verdict.report);
+    this.premises = checked.premises;
+    if (checked.hasRestore && workload.history.callers.length > 0)
+      this.unchecked.push("what the library's listeners get after a restore, if they were set before it");
+    return checked;
+  }
+
+  /** Call it in every run that has not failed, and before the conformance probes, which forge requests and histories. */
+  conclude(): void {
+    const { verdict } = this.#setup;
+    const found = this.#found;
+    this.#phase = "over";
+    if (found !== undefined) verdict.checkUnlessFailed(() => verdict.reportUnexcused(...found));
+    if (!this.mustHold) this.unchecked.push(this.#whyWaived());
+  }
+
+  #checkEarly(next: Phase): void {
+    this.#phase = next;
+    const committed = this.#setup.committed();
+    if (committed === undefined) return;
+    const keepFirst: ReportViolation = (invariant, found, when = this.#setup.now()) => {
+      this.#found ??= [invariant, found, when];
+    };
+    this.premises = checkResults(this.#setup.workload(), committed, keepFirst).premises;
+  }
+
+  #whyWaived(): string {
+    if (this.#setup.hasBudget) return UNCHECKED_RESULTS.byBudget;
+    return isWaived(this.#setup.waivers, "durability")
+      ? UNCHECKED_RESULTS.afterLoss
+      : UNCHECKED_RESULTS.afterCorruption;
+  }
+}
