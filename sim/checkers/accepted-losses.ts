@@ -95,9 +95,17 @@ export class AcceptedLosses implements Checker {
   /** The members whose rightly accepted loss can still explain a violation of `invariant`. */
   accepting(invariant: InvariantId): ReadonlySet<string> {
     const hosts = new Set<string>();
-    for (const [host, acceptance] of this.#acceptances)
-      if (acceptance.process === "running" || acceptance.lasting.has(invariant)) hosts.add(host);
+    for (const [host, { process, lasting }] of this.#acceptances) {
+      // D1 is about all servers, so a member that still waits to serve does not prolong its excuse.
+      const isOwnState = process === "running" && invariant !== "D1";
+      if (isOwnState || lasting.has(invariant)) hosts.add(host);
+    }
     return hosts;
+  }
+
+  /** A member has accepted a loss, and no later leader is established yet. That leader's history shows what is lost. */
+  get isRecovering(): boolean {
+    return this.#recovery !== undefined;
   }
 
   /** A fault or an operator has changed the server's files. */

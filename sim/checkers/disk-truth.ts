@@ -11,6 +11,7 @@ import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
+import { configInTxn } from "../model/config-model.ts";
 import type { Checker } from "./checker.ts";
 import { traitsOf } from "../faults/table.ts";
 import { DefaultMap } from "../base/default-map.ts";
@@ -44,6 +45,8 @@ export class DiskTruth implements Checker {
   readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
   /** Receives each txn that is appended to a log. */
   onAppended: ((host: string, zxid: number, payload: Uint8Array) => void) | undefined;
+  /** @internal Called when a reconfig txn first reaches a log. */
+  onReconfig: (() => void) | undefined;
   readonly removals: RemovalWindows = new RemovalWindows((host) => this.#namesOn(host));
   #newestLogged = 0;
   premises = 0; // The number of checks made.
@@ -383,17 +386,19 @@ export class DiskTruth implements Checker {
   #recordPayloads(bytes: Uint8Array, entries: readonly Entry[]): void {
     let at = FILE_HEADER_BYTES;
     for (const { zxid, end } of entries) {
-      if (!this.#payloads.has(zxid)) this.#payloads.set(zxid, bytes.slice(at + ENTRY_PREFIX_BYTES, end - 1));
+      if (!this.#payloads.has(zxid)) this.#addPayload(zxid, bytes.slice(at + ENTRY_PREFIX_BYTES, end - 1));
       at = end;
     }
   }
 
+  #addPayload(zxid: number, payload: Uint8Array): void {
+    this.#payloads.set(zxid, payload);
+    if (configInTxn(payload) !== undefined) this.onReconfig?.();
+  }
+
   #compare(host: string, zxid: number, bytes: Uint8Array, start: number, end: number): void {
     const known = this.#payloads.get(zxid);
-    if (known === undefined) {
-      this.#payloads.set(zxid, bytes.subarray(start, end));
-      return;
-    }
+    if (known === undefined) return this.#addPayload(zxid, bytes.subarray(start, end));
     this.premises++;
     let same = known.length === end - start;
     for (let i = 0; same && i < known.length; i++) same = known[i] === bytes[start + i];

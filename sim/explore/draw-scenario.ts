@@ -11,7 +11,6 @@ import { STEADY_CLOCK } from "../world/host/clock.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
-import { losesDurableData } from "../faults/waivers.ts";
 import { pick } from "../base/random.ts";
 import type { Stage } from "../faults/fault-kind.ts";
 import { drawFaults, drawStorageFaults } from "../faults/schedule.ts";
@@ -67,11 +66,11 @@ export function drawScenario(seed: number, options: DrawOptions = {}, profile: P
   const servers = serversOf(shape);
   const stage: Stage = { servers, voters: servers.slice(0, voters), clients: clientsOf(shape), moment };
   const faults = drawFaultsFor(profile, prng.fork("faults"), stage, options.only).filter(
-    (one, _, drawn) =>
+    (one) =>
       (!("at" in one.when) || one.when.at < calmAt) &&
       // With reconfig, the checkers, which identify voters by host, cannot attribute the vote of a server with a
-      // duplicate myid (`twin`). And a server that loses data may be all that is left of a quorum.
-      (config.reconfigEnabled !== true || (one.fault.kind !== "twin" && !losesDurableData(one, drawn))),
+      // duplicate myid (`twin`).
+      (config.reconfigEnabled !== true || one.fault.kind !== "twin"),
   );
   // A separate random stream, so that these clients do not change the rest of the scenario.
   const staleReads = prng.fork("onlookers");

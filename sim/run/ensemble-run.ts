@@ -98,12 +98,7 @@ export class EnsembleRun {
       now: () => this.ensemble.world.now,
       stopChecks: () => this.stopStepChecks(),
       circumstancesAt: (invariant, subjects) => ({
-        ...this.waivers.circumstancesAt(
-          invariant,
-          subjects,
-          this.checkers.losses.losingCommits,
-          this.checkers.hasFuzzyCopy,
-        ),
+        ...this.waivers.circumstancesAt(invariant, subjects, this.checkers.losses, this.checkers.hasFuzzyCopy),
         accepting: this.checkers.losses.accepting(invariant),
         provoked: this.probes.provoked,
         hasTwin: this.checkers.steps.hasTwin,
@@ -123,6 +118,7 @@ export class EnsembleRun {
     this.probes = createProbes(scenario, report);
     this.crossings = new Crossings(scenario, () => this.ensemble.world.now);
     this.checkers = runCheckers(this, (host) => this.#peers.get(host), options);
+    this.checkers.truth.onReconfig = () => this.waivers.noteReconfig();
     this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
     this.admin.onStored = (zxid, backup) => this.checkers.states.onStored(zxid, backup);
     this.ensemble = new Ensemble({
