@@ -17,6 +17,8 @@ import { writePage } from "../options/page.ts";
 import { differencesOnApache, requireApache, slowerForApache } from "../../real/apache-scenario.ts";
 import { describeIncident, stallsOf } from "../../real/account.ts";
 import { departuresOf, formatDepartures } from "../../sim/run/account-notes.ts";
+import { mustHold } from "../../sim/checkers/waivers/exceptions.ts";
+import { UNCHECKED_RESULTS } from "../../sim/run/results/unchecked.ts";
 import type { ReplayOptions } from "./options.ts";
 import type { Result } from "./result.ts";
 import { hintsOn, resultOf } from "./result.ts";
@@ -69,7 +71,9 @@ export async function replayForReal(
     await show(report.timeline);
     for (const line of remarksOn(replay, report)) print(printable(line));
     const departures = departuresOf(scenario, { faults: report.account.faults, steps: [] });
-    const result = resultOf({ ...report, scenario, departures, leftOut }, requireFaults);
+    // The waivers of a real run apply from its start.
+    const uncheckedSteps = mustHold(report.waived, "C7") ? [] : [UNCHECKED_RESULTS.throughout];
+    const result = resultOf({ ...report, scenario, departures, leftOut, uncheckedSteps }, requireFaults);
     if (report.violation === undefined)
       for (const line of [...formatDepartures(scenario, departures), ...hintsOn(result, options)])
         print(printable(line));

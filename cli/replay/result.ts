@@ -8,6 +8,7 @@ import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { EXPECTED_RESULT } from "../../sim/workload/expect.ts";
 import { formatFault } from "../../sim/faults/table.ts";
 import type { departuresOf } from "../../sim/run/account-notes.ts";
+import { uncheckedResultsIn } from "../../sim/run/results/unchecked.ts";
 import type { Impact } from "../../sim/timeline/impact/impact.ts";
 import type { ReplayOptions } from "./options.ts";
 
@@ -40,6 +41,7 @@ export interface FinishedRun {
   readonly waived?: Waivers | undefined;
   /** The ensemble did not recover, because too many servers were damaged. */
   readonly stalled?: boolean;
+  readonly uncheckedSteps?: readonly string[] | undefined;
   /** The faults that did not happen as written. */
   readonly departures: ReturnType<typeof departuresOf>;
   /** A sentence for each part of the scenario that real servers skipped or weakened. */
@@ -115,9 +117,11 @@ function formatUnmet(run: FinishedRun): string | false {
 function limitsOf(run: FinishedRun): string[] {
   const { stalled, leftOut = [] } = run;
   const relaxed = waiversOf(run).filter(relaxes);
+  const unchecked = uncheckedResultsIn(run.uncheckedSteps);
   return [
     relaxed.length > 0 && "some checks were relaxed, because the faults destroy or corrupt data",
     relaxed.some(({ what }) => what === "durability") && "committed writes may be lost",
+    unchecked !== undefined && `the run did not check ${unchecked}`,
     stalled === true && "the ensemble did not recover",
     formatUnmet(run),
     leftOut.length > 0 && `real servers skipped or weakened ${plural(leftOut.length, "part")} of the scenario`,

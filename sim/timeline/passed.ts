@@ -35,6 +35,11 @@ export function formatPassed(end: string, waivers: Waivers, stalled: boolean, ve
   ];
 }
 
+/** A procedure has its own list of invariants, and no waivers. */
+export function formatProcedurePassed(end: string): string[] {
+  return [`The invariants of a procedure held: ${end}.`];
+}
+
 /** For servers that report no protocol events. */
 export function formatClientsView(waivers: Waivers, metExpectations: boolean): string[] {
   return [

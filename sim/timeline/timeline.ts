@@ -19,7 +19,7 @@ import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
 import { TOGETHER } from "./span.ts";
 import { TimelineBuilder } from "./builder.ts";
-import { firstFew, formatClientsView, formatPassed } from "./passed.ts";
+import { firstFew, formatClientsView, formatPassed, formatProcedurePassed } from "./passed.ts";
 import { formatVerdict, NamedOperations } from "./violation.ts";
 import { plural, seconds, sentence, wrap } from "../base/text.ts";
 import type { Call } from "../workload/history.ts";
@@ -138,15 +138,15 @@ export function buildTimeline(
   const hasNotes = violation === undefined || violation.invariant === EXPECTED_RESULT;
   const endedAt = (violation?.at ?? Infinity) * MICROS_PER_MILLI;
   const waits = hasNotes ? formatReadOnlyWaits(scenario, log.history, endedAt) : [];
+  const formatHeld = (): string[] =>
+    scenario.procedure === undefined ? formatPassed(end, budget, stalled, options.verbose) : formatProcedurePassed(end);
   return {
     opening: formatOpening(scenario, struck, mutants),
     lines: withViolation(shown.map(publicFieldsOf), violation),
     verdict:
       subjects === undefined
         ? [
-            ...(ending.isClientsView
-              ? formatClientsView(budget, skipped === undefined)
-              : formatPassed(end, budget, stalled, options.verbose)),
+            ...(ending.isClientsView ? formatClientsView(budget, skipped === undefined) : formatHeld()),
             ...(ending.uncheckedSteps ?? []).map((part) => `Not checked against the specification: ${part}.`),
             ...(ending.skippedPhases ?? []).map((phase) => `Skipped: ${phase}.`),
             ...(skipped === undefined ? [] : [`Not met, in a run that left a fault out: ${skipped.what}.`]),

@@ -26,6 +26,7 @@ import type { Observer } from "../../faults/fact-listener.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 import { afterDelays, diskRecordOf, runUntil } from "../shared.ts";
 import { accountOf } from "../account.ts";
+import { UNCHECKED_RESULTS } from "../results/unchecked.ts";
 
 const POLL_MICROS = 1000;
 
@@ -148,7 +149,6 @@ export class ProcedureRun {
   toReport(): Report {
     const { hash, events } = this.world;
     const premises = new Map([[PROCEDURE_PREMISE + this.scenario.procedure!.kind, 1], ...this.checks.premises]);
-    const { unchecked } = this.checks;
     return {
       hash,
       ...this.verdict.result(),
@@ -157,7 +157,7 @@ export class ProcedureRun {
       lasted: this.now,
       premises,
       marks: this.marks.seen,
-      ...(unchecked.length > 0 && { uncheckedSteps: unchecked }),
+      uncheckedSteps: [...this.checks.unchecked, UNCHECKED_RESULTS.inProcedure],
     };
   }
 }

@@ -93,7 +93,7 @@ export class ResultChecks implements Observer {
   }
 
   #whyWaived(): string {
-    if (this.#setup.hasBudget) return UNCHECKED_RESULTS.byBudget;
+    if (this.#setup.hasBudget) return UNCHECKED_RESULTS.throughout;
     return isWaived(this.#setup.waivers, "durability")
       ? UNCHECKED_RESULTS.afterLoss
       : UNCHECKED_RESULTS.afterCorruption;
