@@ -12,8 +12,10 @@ import { replay } from "../../../cli/replay/command.ts";
 import type { ReplayOptions } from "../../../cli/replay/options.ts";
 import { walk } from "../../../cli/replay/steps.ts";
 import { runNamedScenario } from "../../../scenarios/catalogue.ts";
+import { drawProcedure } from "../../../sim/explore/draw-procedure.ts";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
-import { readScenario } from "../../../sim/scenario/file.ts";
+import { readScenario, writeScenario } from "../../../sim/scenario/file.ts";
+import { scenario } from "../../../sim/scenario/scenario.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-replay-"));
 const file = path.join(directory, "failure.json");
@@ -210,6 +212,21 @@ test("replay --strict fails on data loss that the faults would excuse, and so do
   expect(await run(file, { strict: true, save: file })).toBe(1);
   expect(await run(file)).toBe(1);
   expect(out).toContain("The recorded failure reproduced");
+});
+
+test("the verdict of a procedure, or of a run that loses commits, says that it skips the clients' results", async () => {
+  const faults = [{ when: { at: 500 }, fault: { kind: "loseDisk", host: "servers", down: 100 } }];
+  const lastLineOf = async (given): Promise<string> => {
+    writeFileSync(file, writeScenario(scenario(given)));
+    expect(await run(file)).toBe(0);
+    return out.trimEnd().split("\n").at(-1);
+  };
+  expect(await lastLineOf({ faults })).toMatch(
+    /^Passed, but .* did not check the clients' results after a loss of data/,
+  );
+  expect(await lastLineOf(drawProcedure(7))).toMatch(/^Passed, but the run did not check the clients' results, apart/);
+  expect(out).not.toContain("All invariants held");
+  expect(await lastLineOf({ standalone: true, voters: 1 })).toBe("Passed.");
 });
 
 test("replay warns of a duplicate key in a scenario file", async () => {

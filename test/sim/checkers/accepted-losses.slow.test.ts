@@ -4,6 +4,7 @@ import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 import { ACCEPT_LOSS_REQUEST, lossRequest, parseCopy } from "../../../core/server/loss-request.ts";
 import { textOf } from "../run/saved-failures.ts";
 import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
+import { uncheckedResultsIn } from "../../../sim/run/results/unchecked.ts";
 import { expectToCatch, patch } from "../../support/ties/ties.ts";
 
 const ACCEPTANCE = "core/server/data-loss/acceptance.js";
@@ -32,6 +33,7 @@ test("an accepted loss that gives up no committed write leaves the clients' resu
     const report = runScenario(given);
     expect([report.violation, lostCommits(report), report.marks.has("loss accepted")]).toEqual([undefined, [], true]);
     expect([...report.premises.keys()]).toContain("C8");
+    expect(uncheckedResultsIn(report.uncheckedSteps)).toBeUndefined();
   }
 });
 

@@ -17,7 +17,7 @@ import { runScenario, scenario } from "../../../sim/index.ts";
 import { readScenario, writeScenario } from "../../../sim/scenario/file.ts";
 import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import type { Act } from "../../../sim/workload/steps.ts";
-import { crashAt } from "../../../sim/faults/records.ts";
+import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 import { around, returning, violationWith } from "../../support/planted-bugs.ts";
 
 const at = (time: number, ...acts: readonly Act[]): Step[] => acts.map((act) => ({ ...act, at: time }));
@@ -46,6 +46,21 @@ const removeOldest = { op: "removeWatches", path, type: "data", oldest: true } a
 const deposed = READS.find(({ scenario: { name } }) => name === "deposed-leader-refuses-newer-client")!.scenario;
 const interrupted = plan(at(300, { op: "create", path }, { op: "reconnect" }));
 const forgetsWatches = returning(Watching, "batches", []);
+const hidesGaps = returning(Watching, "notifyGap");
+const persistentWatch = { op: "addWatch", path } as const;
+const LOSES_DATA = { faults: [away, faultAt(800, { kind: "loseDisk", host: "servers", down: 10 })] };
+/** The watched node is one of the restored tree. */
+const missesChangeAfterRestore = (more: Partial<Scenario>): Scenario =>
+  plan(
+    [...at(1300, persistentWatch), ...at(1399, { op: "reconnect" }), ...at(1700, { op: "exists", path })],
+    [
+      ...at(200, { op: "create", path }),
+      ...at(250, { op: "backup" }, { op: "delete", path }),
+      ...at(300, { op: "restore" }),
+      ...at(1450, { op: "setData", path }),
+    ],
+    { faults: [{ ...away, when: { at: 1400 } }], calmAt: 1900, ...more },
+  );
 
 const recreated: Act[] = [
   { op: "delete", path },
@@ -86,7 +101,10 @@ test("K2: an event must not overtake the result of an earlier reply on its conne
 test.each<[string, string, Scenario, () => unknown]>([
   ["does not set its watches again", "K2", missesChange(watchedRead), forgetsWatches],
   ["does not set them again on a standalone server", "K2", missesChange(watchedRead, STANDALONE), forgetsWatches],
-  ["does not report a gap", "K2", missesChange({ op: "addWatch", path }), returning(Watching, "notifyGap")],
+  ["does not report a gap", "K2", missesChange(persistentWatch), hidesGaps],
+  ["does not report a gap after a restore", "K2", missesChangeAfterRestore({ phases: [] }), hidesGaps],
+  ["does not report a gap after a standalone server's restore", "K2", missesChangeAfterRestore(STANDALONE), hidesGaps],
+  ["does not report a gap before a loss of data", "K2", missesChange(persistentWatch, LOSES_DATA), hidesGaps],
   [
     "removes a watch that another listener needs, on a node that never changes",
     "K2",

@@ -8,6 +8,7 @@ import type { Report, Scenario } from "../../../../sim/index.ts";
 import { formatTimeline, runScenario, scenario, timelineOf } from "../../../../sim/index.ts";
 import { UNCHECKED_PREMISE } from "../../../../sim/run/procedures/procedure-checks.ts";
 import type { ProcedureStep } from "../../../../sim/scenario/procedure.ts";
+import { UNCHECKED_RESULTS } from "../../../../sim/run/results/unchecked.ts";
 
 const ALL = ["server1", "server2", "server3"];
 const [FIRST, OTHERS] = [ALL.slice(0, 1), ALL.slice(1)];
@@ -112,12 +113,13 @@ test.each<[MutantName, string, ProcedureStep[], RegExp]>([
 });
 
 test("a report and a timeline count the steps that are not checked", () => {
+  const results = UNCHECKED_RESULTS.inProcedure;
   const whole = runScenario(after(RESTORE));
-  expect([whole.uncheckedSteps, whole.premises.get(UNCHECKED_PREMISE)]).toEqual([undefined, undefined]);
+  expect([whole.uncheckedSteps, whole.premises.get(UNCHECKED_PREMISE)]).toEqual([[results], undefined]);
   expect(whole.premises.get(RECOVERY_PREMISE)).toBeGreaterThan(0);
   const { premises, uncheckedSteps } = runScenario(after(LOSS));
   const part = `the choice of the best copy after an accepted loss (${premises.get(UNCHECKED_PREMISE)})`;
-  expect(uncheckedSteps).toEqual([part]);
+  expect(uncheckedSteps).toEqual([part, results]);
   expect(premises.get(UNCHECKED_PREMISE)).toBeLessThan(premises.get(STEP_PREMISE)! / 10);
   expect(formatTimeline(timelineOf(after(LOSS)))).toContain(part);
 });
