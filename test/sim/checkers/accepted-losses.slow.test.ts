@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 import { ACCEPT_LOSS_REQUEST, lossRequest, parseCopy } from "../../../core/server/loss-request.ts";
-import { textOf } from "../run/saved-failures.ts";
+import { textOf } from "../saved-failures/saved-failures.ts";
 import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
 import { uncheckedResultsIn } from "../../../sim/run/results/unchecked.ts";
 import { expectToCatch, patch } from "../../support/ties/ties.ts";

@@ -40,8 +40,8 @@ export const TESTS = [
     (name) => `recipes/${name}.test.ts`,
   ),
   "cli/shell/shell.test.ts",
-  ...["recovery.slow", "regressions.slow"].map((name) => `sim/${name}.test.ts`),
-  ...["found-bugs.slow", "lost-lineage.slow", "procedures/given-up-files.slow", "procedures/two-ensembles.slow"].map(
+  ...["recovery.slow", "regressions.slow", "saved-failures/found-bugs.slow"].map((name) => `sim/${name}.test.ts`),
+  ...["lost-lineage.slow", "procedures/given-up-files.slow", "procedures/two-ensembles.slow"].map(
     (name) => `sim/run/${name}.test.ts`,
   ),
   ...["purge", "repair", "restore", "sync", "unsynced-logs"].map((name) => `sim/${name}.slow.test.ts`),
