@@ -10,6 +10,7 @@ import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
 import { Health } from "../checkers/health.ts";
 import { Terms } from "../checkers/history/expiry.ts";
+import { TxnSteps } from "../checkers/history/progress.ts";
 import { SetAside } from "../checkers/set-aside.ts";
 import { SnapshotPace } from "../checkers/snapshot-pace.ts";
 import { Voters } from "../checkers/voters.ts";
@@ -53,6 +54,7 @@ export interface RunCheckers extends EnsembleCheckers {
   readonly setAside: SetAside;
   readonly epochs: Epochs;
   readonly terms: Terms;
+  readonly txnSteps: TxnSteps;
   /** Whether the tree or the log of some server ends before the last txn whose effects its snapshot may hold. */
   readonly hasFuzzyCopy: () => boolean;
   /** A checker comes after those that it queries. */
@@ -128,6 +130,7 @@ export function runCheckers(
     setAside: new SetAside(),
     epochs: new Epochs(),
     terms: new Terms(clocks.now),
+    txnSteps: new TxnSteps(clocks.now),
   };
   const listeners = [...Object.values(first), ...guarantees.observers, ...steps.listeners, ...Object.values(last)];
   const isFuzzy = (host: string): boolean =>

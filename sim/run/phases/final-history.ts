@@ -39,7 +39,7 @@ function checkChain(run: EnsembleRun, committed: Committed, compare: boolean): v
   const electorates = [majorityOf(ensemble.voters, scenario), ...configs];
   run.premises.set("L7", checkProgress(terms, health, electorates, commitDelayOf(scenario), report));
   const [fastest, slowest] = ensemble.world.network.profile.latency;
-  if (run.has("answers")) checkAnswers(run.history, txns, terms, health, ensemble.names, slowest - fastest, report);
+  if (run.has("answers")) checkAnswers(run.history, txns, run.checkers, ensemble.names, slowest - fastest, report);
   if (!compare) return void run.unchecked.push("the final state of an ensemble that has stalled");
   const reapingSince = terms.leaders.get(epochs.newest)?.since ?? Infinity;
   const databaseOf = (name: string): ServerDatabase => run.databaseOf(name)!;

@@ -383,6 +383,10 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "backlog-is-sent-but-not-proposed-yet": {
     bug: patch("L8", "sim/checkers/history/progress.js", "(sent.get(zxid) ?? Infinity) <= pinged", "false"),
   },
+  // The leader has committed the backlog with other followers.
+  "follower-works-through-its-backlog": {
+    bug: patch("L8", "sim/checkers/history/progress.js", "txnSteps.of(server)", "[]"),
+  },
   "queued-vote-of-an-earlier-round": {
     bug: patch(
       "Z1",
