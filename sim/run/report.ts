@@ -34,7 +34,10 @@ export interface RunOptions {
   readonly listeners?: readonly (Observer | FactListener)[];
   /** Skips the final check of an idle ensemble. */
   readonly brief?: boolean;
-  /** The guarantees not to check. Default: those that the scenario's faults, such as a lost disk, can break. */
+  /**
+   * The guarantees not to check, from the start of the run. Default: those that the scenario's faults, such as a lost
+   * disk, can break. What the clients saw before such a fault is then still checked.
+   */
   readonly budget?: Waivers;
   /** A fault that is never injected, has no effect or is cut short is a violation, unless the fault is `optional`. */
   readonly requireFaults?: boolean;
@@ -64,7 +67,7 @@ export interface Report {
   readonly crossed?: readonly string[];
   /** The guarantees that were not checked, because faults that took effect can break them. */
   readonly waived?: Waivers;
-  /** The parts of the run that were not checked against the specification. Absent if there are none. */
+  /** The parts of the run that were not checked against the specification, such as clients' results. Absent if there are none. */
   readonly uncheckedSteps?: readonly string[];
   /** The phases that could check nothing, each with the reason. Absent if there are none. */
   readonly skippedPhases?: readonly string[];

@@ -53,8 +53,8 @@ const SCENARIO: Keys<keyof Scenario | "failure"> = {
     "",
     "`watches`, `pausedLearner`, `aftermath`, `expiry` and `idle` need `service`, and so do a scenario's `probes`",
     "and `trouble`. Generated scenarios choose their phases at random, and most do not have `idle`. A standalone",
-    "server can have only `aftermath`, which then also requires that an abandoned session expires, and checks every",
-    "reply against the sequential model.",
+    "server can have only `aftermath`, which then also requires that an abandoned session expires. The clients'",
+    "replies and watch events are checked with any phases.",
   ],
   strict: ["Waives no invariant, as `replay --strict` does."],
   failFast: [
@@ -228,9 +228,8 @@ const CLIENT: Keys<keyof ClientPlan> = {
     "sending it.",
     "",
     "The invariant K2 checks that each watch listener gets the changes that it watches. A restore changes the tree",
-    "without events, so this check ends at the first restore. On a standalone server, a run with a restore skips",
-    "this check altogether. As in Java, an exists watch may miss a node that is created and deleted while it is",
-    "disconnected. `replay --real` ignores `library`, and says so.",
+    "without events, so the check of a listener ends at the next restore. As in Java, an exists watch may miss a",
+    "node that is created and deleted while it is disconnected. `replay --real` ignores `library`, and says so.",
   ],
   chroot: [
     "The chroot of a library client. Its steps still name full paths. Before a step outside the chroot, the client",
