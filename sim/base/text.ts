@@ -7,6 +7,11 @@ export function seconds(at: Micros): string {
   return `${Math.floor(millis / 1000)}.${String(millis % 1000).padStart(3, "0")}`;
 }
 
+/** With the microseconds, as in a transcript. */
+export function exactSeconds(at: Micros): string {
+  return (at / 1_000_000).toFixed(6);
+}
+
 /** "477 ms", "12.5 s", "2 min 1 s". */
 export function formatLength(length: Millis): string {
   if (length < 1000) return `${Math.max(1, Math.round(length))} ms`;

@@ -2,17 +2,20 @@
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import type { ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
+import { exactSeconds } from "../base/text.ts";
 
 /** A compressed snapshot may take a few slices to produce its first bytes. */
 const SPIN_MAX = 10;
 
 export function checkBusyWaiting(ensemble: Ensemble, report: ReportViolation): void {
   for (const name of ensemble.names) {
-    const { longestSpin } = ensemble.host(name);
-    if (longestSpin > SPIN_MAX)
-      report(
-        "L6",
-        finding`${{ server: name }} asked ${longestSpin} times in a row to be woken at once, and did nothing`,
-      );
+    const { longestSpin, longestSpinBeganAt } = ensemble.host(name);
+    if (longestSpin <= SPIN_MAX) continue;
+    const began = exactSeconds(longestSpinBeganAt);
+    report(
+      "L6",
+      finding`${{ server: name }} asked ${longestSpin} times in a row to be woken at once, from ${began} s on, and did nothing`,
+      longestSpinBeganAt,
+    );
   }
 }

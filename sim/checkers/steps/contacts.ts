@@ -1,7 +1,11 @@
 /** The clients' connections to each server, from which follows what a learner may tell its leader about sessions. */
+import type { Millis } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import type { Touch } from "../../../core/protocol/quorum-packets.ts";
 import { DefaultMap } from "../../base/default-map.ts";
+import type { Finding } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
+import { exactSeconds } from "../../base/text.ts";
 import type { Micros } from "../../base/time.ts";
 import type { PartialRequest } from "./partial-request.ts";
 
@@ -51,12 +55,35 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
   /** Whether a client can have made `host` renew this session since the time `since`. */
   explains(host: string, { id, timeout }: Touch, since: Micros, config: ServerConfig): boolean {
     for (const one of this.of(host)) {
-      const granted = Math.min(Math.max(one.timeout, config.minSessionTimeout), config.maxSessionTimeout);
-      const isActive = one.unanswered > 0 || one.answeredAt >= since || one.partial.mayHaveRenewed(since, granted);
+      const granted = grantedTo(one, config);
+      const isActive = one.unanswered > 0 || one.answeredAt >= since || lastRenewalOf(one, granted) >= since;
       if (isActive && (one.session === id || one.session === 0n) && granted === timeout) return true;
     }
     return false;
   }
+
+  /** What `host` knows of a session whose touch no client {@link explains}. */
+  describe(host: string, { id, timeout }: Touch, config: ServerConfig): Finding {
+    const session = finding`session ${{ session: id }}`;
+    const own = [...this.of(host)].filter((one) => one.session === id);
+    if (own.length === 0) return finding`${session} has never connected to it`;
+    const matching = own.filter((one) => grantedTo(one, config) === timeout);
+    if (matching.length === 0) {
+      const granted = new Set(own.map((one) => grantedTo(one, config)));
+      return finding`${session} has a timeout of ${[...granted].join(" or ")} ms, not ${timeout} ms`;
+    }
+    const last = Math.max(...matching.map((one) => lastRenewalOf(one, timeout)));
+    return finding`it last heard from ${session} at ${exactSeconds(last)} s`;
+  }
+}
+
+function grantedTo({ timeout }: Contact, { minSessionTimeout, maxSessionTimeout }: ServerConfig): Millis {
+  return Math.min(Math.max(timeout, minSessionTimeout), maxSessionTimeout);
+}
+
+/** The latest time at which a connection without an unanswered request can have renewed its session. */
+function lastRenewalOf({ answeredAt, partial }: Contact, granted: Millis): Micros {
+  return Math.max(answeredAt, partial.renewsUntil(granted));
 }
 
 /** During an outage, a client repeats a handshake that is closed without an answer. The first explains as much as all. */

@@ -6,6 +6,9 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { PacketStream, RequestHead } from "../../../core/protocol/quorum-packets.ts";
 import * as packets from "../../../core/protocol/quorum-packets.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
+import type { Finding } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
+import { exactSeconds } from "../../base/text.ts";
 import type { Micros } from "../../base/time.ts";
 import { readConfig } from "../../model/config-model.ts";
 import { configIn, contains, previous, zxidOf } from "../../spec/histories.ts";
@@ -15,6 +18,9 @@ import type { SessionSteps } from "./session-steps.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 
 export type Packet = Pick<PacketStream, "type" | "zxid" | "data">;
+
+/** A rule, with the values that it compared if the packet does not show them. */
+export type BrokenRule = string | { readonly rule: string; readonly evidence: Finding };
 
 export class LinkFields {
   readonly link: Link;
@@ -42,7 +48,7 @@ export class LinkFields {
     this.#settings = steps.setup.peerOf(link.learner.name)!.config;
   }
 
-  fromLearner({ type, zxid, data }: Packet): string | undefined {
+  fromLearner({ type, zxid, data }: Packet): BrokenRule | undefined {
     const [{ learner, term, required }, steps] = [this.link, this.#steps];
     switch (type) {
       case PacketType.followerInfo:
@@ -65,8 +71,12 @@ export class LinkFields {
       case PacketType.revalidate: {
         const asked = packets.readRevalidate(data)!;
         this.#revalidating.push(asked.id);
-        const isAsked = this.#sessions.contacts.explains(learner.name, asked, steps.setup.now(), this.#settings);
-        return isAsked ? undefined : "REVALIDATE has the session and the timeout of a client's handshake";
+        const { contacts } = this.#sessions;
+        if (contacts.explains(learner.name, asked, steps.setup.now(), this.#settings)) return undefined;
+        return {
+          rule: "REVALIDATE has the session and the timeout of a client's handshake",
+          evidence: contacts.describe(learner.name, asked, this.#settings),
+        };
       }
       case PacketType.ping:
         if (zxid > (packets.isRoundToken(zxid) ? this.#token : this.#ping.zxid))
@@ -154,19 +164,30 @@ export class LinkFields {
   }
 
   /** An answer may take several packets, so a missing session shows at the next one. */
-  #wrongTouches(data: Uint8Array): string | undefined {
+  #wrongTouches(data: Uint8Array): BrokenRule | undefined {
     const [{ name }, { contacts }, now] = [this.link.learner, this.#sessions, this.#steps.setup.now()];
     if (now > this.#reports[0]) this.#reports = [now, this.#reports[0]];
     const [touches, before] = [packets.readTouches(data) ?? [], this.#reports[1]];
     const since = before - (this.#steps.setup.drainsWithin ?? 0);
-    if (!touches.every((touch) => contacts.explains(name, touch, since, this.#settings)))
-      return "a learner reports only sessions that it has heard from since the last ping, with their timeouts";
+    const unexplained = touches.find((touch) => !contacts.explains(name, touch, since, this.#settings));
+    if (unexplained !== undefined) {
+      return {
+        rule: "a learner reports only sessions that it has heard from since the last ping, with their timeouts",
+        evidence: finding`${contacts.describe(name, unexplained, this.#settings)}; ${formatLastReport(before)}`,
+      };
+    }
     for (const one of contacts.of(name)) {
       // A new session may be reported before its ConnectResponse has shown its id.
       if (before < 0 || touches.some(({ id }) => id === one.session || one.session === 0n))
         [one.unreported, one.reportedAt] = [undefined, now];
-      else if ((one.unreported?.answeredAt ?? now) < before)
-        return "a learner reports each session that it has heard from";
+      else if (one.unreported !== undefined && one.unreported.answeredAt < before) {
+        const answered = exactSeconds(one.unreported.answeredAt);
+        const heard = finding`it answered session ${{ session: one.session }} at ${answered} s and has not reported it`;
+        return {
+          rule: "a learner reports each session that it has heard from",
+          evidence: finding`${heard}; ${formatLastReport(before)}`,
+        };
+      }
     }
     return undefined;
   }
@@ -186,4 +207,8 @@ export class LinkFields {
       ? undefined
       : "a learner has the role that its configuration gives it";
   }
+}
+
+function formatLastReport(at: Micros): string {
+  return at < 0 ? "this is its first answer to a ping" : `it answered the last ping at ${exactSeconds(at)} s`;
 }

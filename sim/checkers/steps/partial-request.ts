@@ -30,14 +30,14 @@ export class PartialRequest {
     return this.#serverEnd.open === false;
   }
 
-  /** `timeout` is the one that the session was granted. */
-  mayHaveRenewed(since: Micros, timeout: Millis): boolean {
-    if (!this.#decoder.isMidRequest) return false;
+  /** The latest time at which it can have renewed its session, which was granted `timeout`. -Infinity if there is none. */
+  renewsUntil(timeout: Millis): Micros {
+    if (!this.#decoder.isMidRequest) return -Infinity;
     const { received, open } = this.#serverEnd;
     if (received !== this.#received) this.#readAt = this.#now();
     this.#received = received;
     if (open === false) this.#closedAt = Math.min(this.#closedAt, this.#now());
     const closeDueAt = this.#readAt + SILENT_TIMEOUTS_MAX * timeout * MICROS_PER_MILLI;
-    return since <= Math.min(this.#closedAt, closeDueAt);
+    return Math.min(this.#closedAt, closeDueAt);
   }
 }

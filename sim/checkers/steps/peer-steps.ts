@@ -22,7 +22,7 @@ import type { TappedEnd } from "../../wire/tap.ts";
 import { isInitiator } from "../../wire/tap.ts";
 import { ConfirmationSteps } from "./confirmation-steps.ts";
 import { electionSteps } from "./election-steps.ts";
-import type { Packet } from "./link-fields.ts";
+import type { BrokenRule, Packet } from "./link-fields.ts";
 import { LinkFields } from "./link-fields.ts";
 import type { Connection } from "./obligations.ts";
 import { Obligations } from "./obligations.ts";
@@ -76,7 +76,7 @@ export class PeerSteps {
       }
       if (one.type === PacketType.ack) connection?.acks.push([one.zxid, sent]);
       const rule = isLearner ? fields?.fromLearner(one) : fields?.fromLeader(one);
-      if (rule !== undefined) this.#steps.wrongField(server.name, formatSend(to, one), rule);
+      if (rule !== undefined) this.#reportBroken(server, formatSend(to, one), rule);
       if (fields === undefined) return;
       if (isLearner) this.#confirmations.fromLearner(fields.link, one);
       else this.#confirmations.fromLeader(fields.link, one, () => [formatSend(to, one)]);
@@ -88,6 +88,11 @@ export class PeerSteps {
         decoder.accept(bytes);
       },
     };
+  }
+
+  #reportBroken({ name }: Server, did: Finding, broken: BrokenRule): void {
+    if (typeof broken === "string") this.#steps.wrongField(name, did, broken);
+    else this.#steps.wrongField(name, finding`${did} (${broken.evidence})`, broken.rule);
   }
 
   #onConnected(server: Server, leader: Server, { type, zxid }: Packet): Link | undefined {
@@ -188,5 +193,8 @@ export class PeerSteps {
 }
 
 function formatSend(to: string, { type, zxid, data }: Packet): Finding {
-  return finding`sends ${{ host: to }} ${{ zxid, as: formatPacket(type, zxid, data).line ?? packetName(type) }}`;
+  const as = formatPacket(type, zxid, data).line ?? packetName(type);
+  // A learner's answer to a ping only repeats the zxid, so it is about no txn.
+  const isReport = type === PacketType.ping && data !== null;
+  return finding`sends ${{ host: to }} ${isReport ? as : { zxid, as }}`;
 }

@@ -22,6 +22,7 @@ import type { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 import type { Mention } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
+import type { ReportUnmet } from "./unmet-step.ts";
 
 type AwaitLeader = ProcedureStep & { readonly op: "awaitLeader" };
 
@@ -82,7 +83,7 @@ export function repeatCommand(run: ProcedureRun, server: string): void {
   if (told !== undefined && COMMAND.test(told.command)) runCommand(run, server, told.command, told.reason);
 }
 
-export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
+export function awaitLeader(run: ProcedureRun, step: AwaitLeader, reportUnmet: ReportUnmet): void {
   const { deployment, histories } = run;
   const { servers, keeps } = step;
   let best = keeps === "best" || keeps === "oldest" ? histories.bestCopy(servers, keeps === "oldest") : [];
@@ -120,7 +121,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const trees = deployment.settledTrees(servers, withLeader);
   if (trees === undefined) {
     const when = commands.last < 0 ? "" : " after the command";
-    return run.report("H5", finding`no leader results${when}: ${formatStates(run, servers)}`);
+    return reportUnmet(finding`no leader results${when}: ${formatStates(run, servers)}`);
   }
   histories.checkEqual(trees);
   const first = servers[0]!;
@@ -135,7 +136,12 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
  * An emptied server must also have recorded its loss, or it would form a new ensemble with the next emptied one.
  * `keepsAll` checks for that outcome itself.
  */
-export function awaitReason(run: ProcedureRun, servers: readonly string[], keepsAll: boolean): void {
+export function awaitReason(
+  run: ProcedureRun,
+  servers: readonly string[],
+  keepsAll: boolean,
+  reportUnmet: ReportUnmet,
+): void {
   const hasNoted = (server: string): boolean =>
     keepsAll ||
     !run.emptied.has(server) ||
@@ -148,8 +154,11 @@ export function awaitReason(run: ProcedureRun, servers: readonly string[], keeps
     const tree = run.deployment.statusOf(server)?.state?.tree;
     if (tree !== undefined) run.histories.checkServed(tree, run.histories.acknowledged.keys(), server);
   }
-  if (!doAllWait)
-    return run.report("H5", finding`not every server waits and states a reason: ${formatStates(run, servers)}`);
+  if (!doAllWait) {
+    const hosts = servers.filter((server) => !hasNoted(server));
+    const unrecorded = hosts.length === 0 ? "" : finding`; no loss is recorded on ${{ hosts }}`;
+    return reportUnmet(finding`not every server waits and states a reason: ${formatStates(run, servers)}${unrecorded}`);
+  }
   for (const server of servers) run.told.set(server, waitingOf(run, server)!);
 }
 

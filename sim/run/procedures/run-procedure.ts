@@ -14,6 +14,8 @@ import { finding } from "../../base/finding.ts";
 import { Reasons } from "../../checkers/reasons.ts";
 import { DerivedState } from "../../checkers/derived-state.ts";
 import { watchLogTiming } from "../../checkers/log-timing.ts";
+import type { ReportUnmet } from "./unmet-step.ts";
+import { unmetStepReporter } from "./unmet-step.ts";
 
 /** The interval at which the operator repeats a reconfiguration that has not taken effect. */
 const RECONFIG_RETRY = 200;
@@ -29,20 +31,20 @@ export function runProcedure(scenario: Scenario, options: RunOptions): Report {
   });
   const derived = new DerivedState(run.world, run.verdict.reportLatent, reasons, timing);
   const backups = new Map<string, Files>();
-  for (const step of scenario.procedure!.steps) {
+  for (const [index, step] of scenario.procedure!.steps.entries()) {
     const { at = 0, after = 0 } = step;
     if (at > run.now || after > 0) run.runTo(Math.max(at, run.now + after));
     if (run.verdict.isOver) break;
     const clause = formatStep(step);
     if (clause !== undefined) run.logAction(clause);
-    runStep(run, step, backups);
+    runStep(run, step, backups, unmetStepReporter(run, step, index));
   }
   checkBusyWaiting(run.deployment.ensemble, run.report);
   derived.auditAll();
   return run.toReport();
 }
 
-function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Files>): void {
+function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Files>, reportUnmet: ReportUnmet): void {
   const { deployment, world } = run;
   const { servers } = step;
   const filesOf = (server: string): Files => currentFiles(world.host(server).disk);
@@ -82,11 +84,11 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
     case "write":
       return write(run, servers, step.count, step.every);
     case "reconfig":
-      return reconfigure(run, servers);
+      return reconfigure(run, servers, reportUnmet);
     case "awaitLeader":
-      return awaitLeader(run, step);
+      return awaitLeader(run, step, reportUnmet);
     case "awaitReason":
-      return awaitReason(run, servers, step.keeps === "all");
+      return awaitReason(run, servers, step.keeps === "all", reportUnmet);
     case "acceptLoss":
       return servers.forEach((server) => repeatCommand(run, server));
     default:
@@ -153,7 +155,7 @@ function write(run: ProcedureRun, servers: readonly string[], count: number, eve
 }
 
 /** Ends when the configuration files of all new voters name them. */
-function reconfigure(run: ProcedureRun, servers: readonly string[]): void {
+function reconfigure(run: ProcedureRun, servers: readonly string[], reportUnmet: ReportUnmet): void {
   const { deployment } = run;
   const ids = servers.map((server) => deployment.idOf(server)).sort((a, b) => a - b);
   const listed = servers.map((server) => deployment.votersOnDisk(server));
@@ -161,12 +163,15 @@ function reconfigure(run: ProcedureRun, servers: readonly string[]): void {
   const joining = servers.filter((server) => listed.some((voters) => !voters.includes(deployment.idOf(server))));
   const lines = joining.map((server) => deployment.lineOf(server));
   const request: Step = { at: 0, op: "reconfig", joining: lines.join(), leaving: leaving.join() };
-  const isStored = (): boolean => servers.every((server) => deployment.votersOnDisk(server).join() === ids.join());
+  const hasStored = (server: string): boolean => deployment.votersOnDisk(server).join() === ids.join();
   const job = run.writers.run(
     servers,
     Array.from({ length: 200 }, (_, i) => ({ ...request, at: i * RECONFIG_RETRY })),
   );
-  if (!run.waitFor(isStored)) run.report("H5", finding`a reconfiguration does not take effect on all of its voters`);
+  if (!run.waitFor(() => servers.every(hasStored))) {
+    const hosts = servers.filter((server) => !hasStored(server));
+    reportUnmet(finding`the reconfiguration does not take effect on ${{ hosts }}`);
+  }
   job.end();
   // Removed servers stay up until these files would survive a power loss.
   for (const server of servers) run.world.host(server).disk.flush();

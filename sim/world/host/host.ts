@@ -76,11 +76,14 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   identity: NetworkUser["identity"] = undefined;
   /** The longest series of deadline events that neither moved the deadline nor had an effect. */
   longestSpin = 0;
+  /** @internal The time of the first event of that series. */
+  longestSpinBeganAt: Micros = 0;
   /** @internal By how much faults delay the close of a connection, the end of a dial and the outcome of a disk operation. */
   readonly lateness: Record<"close" | "dial" | "disk", Micros> = { close: 0, dial: 0, disk: 0 };
   /** @internal False from a power loss until the next start. */
   hasPower = true;
   #spin = 0;
+  #spinBeganAt: Micros = 0;
   readonly #world: HostWorld;
   readonly #parts: HostParts;
   readonly #facts: HostFacts;
@@ -313,7 +316,11 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     // The log gathers txns while a sync is in progress, so logging one may have no effect yet.
     const didNothing = this.#outbox.isEmpty && this.#facts.txnsLogged === txnsLogged;
     this.#spin = didNothing && actor.deadline() === due ? this.#spin + 1 : 0;
-    if (this.#spin > this.longestSpin) this.longestSpin = this.#spin;
+    if (this.#spin === 1) this.#spinBeganAt = agenda.now;
+    if (this.#spin > this.longestSpin) {
+      this.longestSpin = this.#spin;
+      this.longestSpinBeganAt = this.#spinBeganAt;
+    }
     this.#end("deadline");
   }
 

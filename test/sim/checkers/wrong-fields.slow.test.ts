@@ -127,6 +127,26 @@ test.each([
   expect(runScenario(given).violation?.what).toContain(rule);
 });
 
+test.each([
+  ["stale", touches((list, tracker) => (tracker.lastReport = list.length > 0 ? list : (tracker.lastReport ?? [])))],
+  ["missing", touches(() => [])],
+])("a report with a %s session is shown with the two times that were compared", (_, plant) => {
+  plant();
+  const { what, at } = runScenario(given).violation;
+  const [, heard, pinged] = /session 3\.0 at ([\d.]+) s.*; it answered the last ping at ([\d.]+) s\)/.exec(what);
+  expect(Number(heard)).toBeLessThan(Number(pinged));
+  // A leader pings twice a tick.
+  expect(at - 1000 * Number(pinged)).toBeCloseTo(50, -1);
+});
+
+test.each([
+  [/session 3\.0 has a timeout of \d+0 ms, not \d+1 ms/, (one) => ({ ...one, timeout: one.timeout + 1 })],
+  [/session 3\.7 has never connected to it/, (one) => ({ ...one, id: one.id + 7n })],
+])("a report with a wrong touch says why it is wrong: %s", (evidence, change) => {
+  touches((list) => list.map(change))();
+  expect(runScenario(given).violation.what).toMatch(evidence);
+});
+
 test("the refusal of a live session is not excused by the expiry that follows it", () => {
   const ensemble = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
   const steps = [

@@ -311,8 +311,8 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
       edits: [
         {
           file: "sim/checkers/steps/contacts.js",
-          find: "one.partial.mayHaveRenewed(since, granted)",
-          replace: "false",
+          find: "partial.renewsUntil(granted)",
+          replace: "-Infinity",
         },
         { file: "sim/run/run-checkers.js", find: "8 * latency[1]", replace: "0" },
       ],

@@ -85,7 +85,12 @@ test("a procedure fails if a quorum has lost its data and the operator does not 
 });
 
 test("a procedure fails if servers that should wait for the operator elect a leader (H5)", () => {
-  expect(runScenario(after({ op: "awaitReason", servers: ALL })).violation?.invariant).toBe("H5");
+  expect(runScenario(after({ op: "awaitReason", servers: ALL, at: 100 })).violation).toMatchObject({
+    invariant: "H5",
+    what: expect.stringMatching(
+      /^the step procedure\.steps\.4 \(awaitReason\) is not met from 0\.100 s to \d+\.\d+ s: /,
+    ),
+  });
 });
 
 test.each([
