@@ -25,6 +25,14 @@ export interface Subjects {
   readonly holders?: readonly string[];
 }
 
+/** What a host did that broke a rule. */
+export type HostAction =
+  /** `packet`: as the packet log describes it. */
+  | { readonly kind: "send"; readonly to: string; readonly packet: string }
+  | { readonly kind: "exit"; readonly host: string }
+  /** No observer sees it. `clause` follows the host's name. */
+  | { readonly kind: "other"; readonly host: string; readonly clause: string };
+
 /** Names subjects inside a {@link finding}. It is printed as `as`, or else as the first of these fields that it has. */
 export interface Mention extends Pick<Subjects, "server" | "hosts" | "paths" | "copiedAfter" | "holders"> {
   readonly host?: string;
@@ -34,6 +42,8 @@ export interface Mention extends Pick<Subjects, "server" | "hosts" | "paths" | "
   readonly watch?: string;
   readonly request?: { readonly client: string; readonly session: bigint; readonly xid: number } | undefined;
   readonly as?: string;
+  /** It is no subject, and is not printed. */
+  readonly action?: HostAction;
 }
 
 type Part = Finding | Mention | string | number;
@@ -79,6 +89,10 @@ export class Finding {
       holders: all.find(({ holders }) => holders)?.holders,
     };
     return Object.fromEntries(Object.entries(subjects).filter(([, value]) => value !== undefined));
+  }
+
+  get action(): HostAction | undefined {
+    return this.#mentions().find(({ action }) => action)?.action;
   }
 
   #mentions(): Mention[] {

@@ -1,6 +1,6 @@
 /** Detects busy waiting: a server whose deadline stays overdue while it does nothing would use a whole CPU (L6). */
 import type { Ensemble } from "../ensemble/ensemble.ts";
-import type { ReportViolation } from "../base/finding.ts";
+import type { HostAction, ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
 import { exactSeconds } from "../base/text.ts";
 
@@ -12,9 +12,10 @@ export function checkBusyWaiting(ensemble: Ensemble, report: ReportViolation): v
     const { longestSpin, longestSpinBeganAt } = ensemble.host(name);
     if (longestSpin <= SPIN_MAX) continue;
     const began = exactSeconds(longestSpinBeganAt);
+    const action: HostAction = { kind: "other", host: name, clause: "is woken at its deadline, and begins to spin" };
     report(
       "L6",
-      finding`${{ server: name }} asked ${longestSpin} times in a row to be woken at once, from ${began} s on, and did nothing`,
+      finding`${{ server: name, action }} asked ${longestSpin} times in a row to be woken at once, from ${began} s on, and did nothing`,
       longestSpinBeganAt,
     );
   }

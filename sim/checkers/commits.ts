@@ -60,7 +60,7 @@ export class Commits implements Checker {
   onExit(host: string): void {
     if (!this.#servers.has(host)) return;
     this.#leads.delete(host);
-    this.#checkStillDurable(finding`when ${{ host }} exited`);
+    this.#checkStillDurable(finding`when ${{ host, action: { kind: "exit", host } }} exited`);
   }
 
   onRole(host: string, role: RoleName, epoch: number): void {

@@ -13,6 +13,7 @@ import { EXCEPTIONS, mustHold, PER_SERVER } from "../checkers/waivers/exceptions
 import type { WaivedViolation, Waivers } from "../faults/waivers.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Report, Violation } from "./report.ts";
+import { withViolatingEvent } from "./violating-event.ts";
 
 /** The step itself is what these invariants forbid. Q2 only counts a quorum; its other guards prevent harm. */
 const STEP_RULES: readonly InvariantId[] = ["A3", "D2", "D3", "I9", "Q1"];
@@ -161,6 +162,6 @@ function toMillis(time: Micros): number {
   return Math.floor(time / MICROS_PER_MILLI);
 }
 
-function violationOf(invariant: InvariantId, { text, subjects }: Finding, when: Micros): Violation {
-  return { invariant, what: text, at: toMillis(when), subjects };
+function violationOf(invariant: InvariantId, found: Finding, when: Micros): Violation {
+  return withViolatingEvent({ invariant, what: found.text, at: toMillis(when), subjects: found.subjects }, found, when);
 }

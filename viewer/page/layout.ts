@@ -57,8 +57,11 @@ export function stepsOf({ items }: Recording): Item[] {
 export function layOut(recording: Recording, hidden: readonly string[], linear: boolean): Layout {
   const lanes = recording.lanes.filter((name) => !hidden.includes(`@${name}`)).map((name) => ({ name, rows: 0 }));
   const index = new Map(lanes.map(({ name }, i) => [name, i]));
+  // Heartbeats are hidden by default, but one may have broken the rule.
+  const isShown = ({ kind, cause }: Item): boolean =>
+    !hidden.includes(kind) || (kind === "heartbeat" && cause === "step");
   const items = recording.items.filter(
-    ({ kind, lane, to = lane }) => !hidden.includes(kind) && index.has(lane) && index.has(to),
+    (item) => isShown(item) && index.has(item.lane) && index.has(item.to ?? item.lane),
   );
   const axis = linear ? LINEAR : compressedAxis(items, recording.violation?.at);
   const steps = stepsOf(recording);

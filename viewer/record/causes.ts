@@ -5,12 +5,14 @@
  */
 import { seconds } from "../../sim/base/text.ts";
 import { TOGETHER } from "../../sim/timeline/span.ts";
-import { formatZxid } from "../../sim/base/names.ts";
+import { formatZxid, OPERATOR } from "../../sim/base/names.ts";
 import type { Operation } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import type { Item, Recording } from "../recording.ts";
 import type { Candidates } from "./candidates.ts";
 import { factOf, hasFact } from "./facts.ts";
+import type { Scope } from "./involved-faults.ts";
+import { involvedFaults } from "./involved-faults.ts";
 import type { Subjects } from "../../sim/base/finding.ts";
 
 /** What a checker knows about the causes of its violation. */
@@ -40,6 +42,7 @@ export function causesOf({ items }: Recording): { readonly at: number; readonly 
     .filter(({ cause }) => cause === "step")
     .map(({ at, end = at, kind, lane, to, label, tone }) => {
       if (to !== undefined) return { at, text: `${lane} sends ${to} ${label}` };
+      if (lane === OPERATOR && kind === "event") return { at, text: `the ${OPERATOR} ${label}` };
       const hasLateReply = kind === "operation" && tone !== "warn" && end - at > TOGETHER;
       if (hasLateReply) return { at, text: `${lane} ${label} (until ${seconds(end)})` };
       return { at, text: kind === "fault" ? label : `${lane}${kind === "watch" ? ":" : ""} ${label}` };
@@ -53,6 +56,7 @@ export function markCauses(
   { zxids: txns = [], watches = [] }: Subjects,
   named: readonly string[],
   servers: readonly string[],
+  scope?: Scope,
 ): void {
   const past = items.filter((item) => item.at <= at);
   const zxids = txns.slice(0, TXNS_MAX).map(formatZxid);
@@ -103,7 +107,7 @@ export function markCauses(
     step(past, (item) => item.at >= since && factOf(item, "expiry")?.client === lane);
   }
 
-  markFaults(past, named);
+  markFaults(involvedFaults(past, at, servers, scope), named);
 }
 
 /** `requests`: the items of `known.calls`. `open`: the intervals that had not ended with the run. May add items. */
@@ -114,6 +118,7 @@ export function markKnownCauses(
   requests: readonly Item[],
   named: readonly string[],
   open: ReadonlySet<Item>,
+  servers: readonly string[],
 ): void {
   const past = items.filter((item) => item.at <= at);
   const steps = [...requests];
@@ -144,7 +149,7 @@ export function markKnownCauses(
   const lanes = [...named, ...ran, ...requests.map(({ lane }) => lane)];
   const expiries = past.filter((item) => hasFact(item, "expiry"));
   for (const item of expiries.slice(-EXPIRIES_MAX)) item.cause = "step";
-  markFaults(past, lanes);
+  markFaults(involvedFaults(past, at, servers, undefined), lanes);
 }
 
 /** The connection was lost before the reply. A request that is still under way at `at` does not count. */
@@ -156,8 +161,7 @@ function isUnacknowledgedWrite({ kind, zxid, tone, end }: Item, at: number): boo
  * A fault is drawn as a band on each of its hosts, but counts once. Of many faults, takes the last ones on the named
  * hosts, and the last ones elsewhere that were not over by then: a lag between two servers names no client.
  */
-function markFaults(past: readonly Item[], named: readonly string[]): void {
-  const bands = past.filter(({ kind }) => kind === "fault");
+function markFaults(bands: readonly Item[], named: readonly string[]): void {
   const key = (band: Item): string => `${band.at} ${band.label}`;
   const direct = bands.filter(({ lane }) => named.includes(lane));
   const isFew = new Set(bands.map(key)).size <= FAULTS_MAX;

@@ -13,11 +13,17 @@ export interface Fact {
     | "watch"
     | "notification"
     /** A change that came after its one-shot watch had fired. */
-    | "changeAfterFiring";
+    | "changeAfterFiring"
+    /** The band of an injected fault. */
+    | "injected"
+    /** A process throws, or exits with a code other than 0. */
+    | "errorExit";
   /** Of a watch or a change. */
   readonly path?: string;
   /** The owner of an expired session. */
   readonly client?: string;
+  /** The hosts, and the links as `from>to`, on which an injected fault had an effect. */
+  readonly affected?: readonly string[];
 }
 
 /** Beside the items, because a run page stores those. */

@@ -3,15 +3,15 @@
  * sections and protocol events. In the log, `said` is a line that a process logged. Open intervals end at Infinity.
  */
 import { formatSession, formatZxid } from "../../sim/base/names.ts";
-import type { Fault } from "../../sim/faults/table.ts";
 import { targetsOf } from "../../sim/faults/table.ts";
-import type { LineSource, RunEvent } from "../../sim/timeline/event-log.ts";
+import type { FaultEvent, LineSource, RunEvent } from "../../sim/timeline/event-log.ts";
 import { formatFaultEvent } from "../../sim/timeline/event-log.ts";
 import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Item, Tone } from "../recording.ts";
 import type { RoleName } from "../../core/actor.ts";
 import type { Fact } from "./facts.ts";
 import { withFact } from "./facts.ts";
+import type { Probe } from "./probe.ts";
 
 const ROLES: Readonly<Partial<Record<RoleName, readonly [string, Tone]>>> = {
   leading: ["leader", "leader"],
@@ -26,6 +26,7 @@ export class HostItems {
   readonly items: Item[] = [];
   readonly #operations: Operations;
   readonly #standalone: boolean;
+  readonly #probe: Probe | undefined;
   /** For each host, its current role or connection, and (in `#down`) the fault band that ends with its restart. */
   readonly #roles = new Map<string, Item>();
   readonly #down = new Map<string, Item>();
@@ -36,16 +37,17 @@ export class HostItems {
   /** The fault bands that end when all faults heal. */
   readonly #lasting: Item[] = [];
 
-  constructor(operations: Operations, standalone: boolean) {
+  constructor(operations: Operations, standalone: boolean, probe?: Probe) {
     this.#operations = operations;
     this.#standalone = standalone;
+    this.#probe = probe;
   }
 
   on(event: RunEvent): void {
     const { at } = event;
     switch (event.kind) {
       case "fault":
-        return this.#onFault(at, event.fault, formatFaultEvent(event));
+        return this.#onFault(event);
       case "left":
         return this.#point(event.host, at, `stops ${event.role}: ${event.reason}`);
       case "closed":
@@ -75,7 +77,8 @@ export class HostItems {
             : exit.kind === "threw"
               ? `fails: ${String(exit.error)}`
               : "is down";
-        return this.#goDown(host, at, `${host} ${why}`);
+        const isError = exit.kind === "threw" || (exit.kind === "halted" && exit.code !== 0);
+        return this.#goDown(host, at, `${host} ${why}`, isError ? { type: "errorExit" } : undefined);
       }
       default:
         if ("host" in event) this.#onStep(event);
@@ -127,15 +130,19 @@ export class HostItems {
     }
   }
 
-  #onFault(at: number, fault: Fault, label: string): void {
+  #onFault(event: FaultEvent): void {
+    const { at, fault } = event;
     if (fault.kind === "heal") return this.#lasting.splice(0).forEach((band) => close(band, at));
-    if ("down" in fault && fault.kind !== "oldDisk") return this.#goDown(fault.host, at, label);
+    const label = formatFaultEvent(event);
+    // A real run does not measure effects.
+    const fact: Fact = { type: "injected", affected: this.#probe?.affectedBy(event) ?? targetsOf(fault) };
+    if ("down" in fault && fault.kind !== "oldDisk") return this.#goDown(fault.host, at, label, fact);
     for (const lane of new Set(targetsOf(fault))) {
       // The sides of a partition get different colors.
       const side = fault.kind === "partition" ? fault.groups.findIndex((group) => group.includes(lane)) : 0;
       const end = at + ("lasts" in fault ? fault.lasts * 1000 : 0);
       const band: Item = { kind: "fault", lane, at, end, label, tone: side % 2 === 0 ? "warn" : "other" };
-      this.items.push(band);
+      this.items.push(withFact(band, fact));
       this.#lasting.push(band);
     }
   }
@@ -157,9 +164,9 @@ export class HostItems {
     this.#sections.delete(open);
   }
 
-  #goDown(lane: string, at: number, label: string): void {
+  #goDown(lane: string, at: number, label: string, fact: Fact | undefined): void {
     close(this.#down.get(lane), at);
-    this.items.push({ kind: "fault", lane, at, end: Infinity, label, tone: "bad" });
+    this.items.push(withFact({ kind: "fault", lane, at, end: Infinity, label, tone: "bad" }, fact));
     this.#down.set(lane, this.items.at(-1)!);
   }
 

@@ -17,7 +17,9 @@ import { formatData } from "../../sim/timeline/operations.ts";
 import type { Item, StateChange, Table } from "../recording.ts";
 import { recordMessages } from "./messages.ts";
 import type { Observer } from "../../sim/faults/fact-listener.ts";
-import type { RoleName, SyncMode } from "../../core/actor.ts";
+import type { DiskOutcome, Refusal, RoleName, SyncMode } from "../../core/actor.ts";
+import type { FaultEvent } from "../../sim/timeline/event-log.ts";
+import type { DiskRequest } from "../../sim/world/disk/disk.ts";
 
 interface Memory {
   readonly tree: DataTree;
@@ -38,11 +40,15 @@ const WALKED_MAX = 100;
 
 export class Probe implements Observer {
   readonly items: Item[] = [];
+  /** These two are drawn only as the event that broke a rule. A read of the disk breaks none. */
+  readonly diskOperations: Item[] = [];
+  readonly refusals: Item[] = [];
   /** Log entries and sessions are keyed by their decimal zxid and id. */
   readonly states: StateChange[] = [];
   readonly #servers = new Map<string, Server>();
   /** Servers whose memory changed in the current event, with the txns applied. 0 stands for any other change. */
   readonly #changed = new Map<Server, number[]>();
+  readonly #followedByFault = new Set<Item>();
   readonly #world: Simulator;
   readonly #disks: DiskTruth;
 
@@ -60,6 +66,27 @@ export class Probe implements Observer {
 
   get now(): number {
     return this.#world.now;
+  }
+
+  /** The hosts and links on which the fault has had an effect. */
+  affectedBy({ at, fault }: FaultEvent): readonly string[] | undefined {
+    return this.#world.faultLog.strikes.find((one) => one.at === at && one.fault === fault)?.effect?.();
+  }
+
+  /** Whether a fault struck after this item of the probe, in the same instant. */
+  isFollowedByFault(item: Item): boolean {
+    return this.#followedByFault.has(item);
+  }
+
+  onFault(): void {
+    for (const items of [this.items, this.diskOperations, this.refusals]) {
+      const firstOfInstant = items.findLastIndex(({ at }) => at < this.now) + 1;
+      for (const item of items.slice(firstOfInstant)) this.#followedByFault.add(item);
+    }
+  }
+
+  onRefused(host: string, _what: Refusal, detail: string): void {
+    this.refusals.push({ kind: "event", lane: host, at: this.now, label: `reports "${detail}"` });
   }
 
   onLogged(host: string, zxid: number): void {
@@ -104,7 +131,13 @@ export class Probe implements Observer {
     if (how === "trunc") this.#truncate(server, zxid);
   }
 
-  onDiskOp(host: string): void {
+  onDiskOp(host: string, { verb, name }: DiskRequest, { kind }: DiskOutcome): void {
+    const label = `${kind === "failed" ? "fails at" : "completes"} the ${verb} of ${name}`;
+    if (verb !== "readAt") this.diskOperations.push({ kind: "event", lane: host, at: this.now, label });
+    this.#readDisk(host);
+  }
+
+  #readDisk(host: string): void {
     const server = this.#server(host);
     for (const [zxid, item] of server.pending) {
       if (!this.#disks.holds(host, zxid)) break;
@@ -127,7 +160,7 @@ export class Probe implements Observer {
     if (server === undefined) return;
     for (const item of server.pending.values()) item.end = Math.min(item.end!, this.now);
     server.incoming = undefined;
-    this.onDiskOp(host);
+    this.#readDisk(host);
     this.#readMemory(server, [0]);
   }
 

@@ -6,6 +6,7 @@ import { EventType } from "../../core/protocol/headers.ts";
 import { formatZxid } from "../../sim/base/names.ts";
 import { labelOf } from "../../sim/base/invariants.ts";
 import type { Violation } from "../../sim/run/report.ts";
+import { violatingEventOf } from "../../sim/run/violating-event.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf, formatRequest, Operations } from "../../sim/timeline/operations.ts";
@@ -19,6 +20,7 @@ import { markCandidates } from "./candidates.ts";
 import { markCauses, markKnownCauses } from "./causes.ts";
 import { hasFact, withFact } from "./facts.ts";
 import { HostItems } from "./hosts.ts";
+import { markLastCause } from "./last-cause.ts";
 import type { Probe } from "./probe.ts";
 import type { Change } from "./watches.ts";
 import { changesOf, watchItems } from "./watches.ts";
@@ -42,7 +44,7 @@ export function recordRun(run: Run): Recording {
   const events = log.events();
   const { history, truth } = log;
   const operations = new Operations(history, truth.payloads, log.reusedZxids());
-  const hosts = new HostItems(operations, standalone);
+  const hosts = new HostItems(operations, standalone, probe);
   for (const event of events) hosts.on(event);
   const committedAt = commitTimes(events, truth.payloads, standalone);
   const changes = changesOf(committedAt, truth.payloads);
@@ -87,9 +89,11 @@ export function recordRun(run: Run): Recording {
   const named = lanes.filter((lane) => involved.includes(lane));
   // A violation has a time in milliseconds. Within that one, take the end of the run or else the last reply or event.
   const isInViolationMs = (at: number): boolean => Math.floor(at / 1000) === violation.at;
-  const at = isInViolationMs(last)
+  const estimate = isInViolationMs(last)
     ? last
     : (events.findLast((event) => isInViolationMs(event.at))?.at ?? violation.at * 1000);
+  const violating = violatingEventOf(violation);
+  const at = violating?.at ?? estimate;
   const shown = { at, title: labelOf(invariant), what, invariant, subjects };
   if (subjects.copiedAfter !== undefined) {
     const label = `completes the ${subjects.copiedAfter}, and its disk is copied`;
@@ -101,10 +105,14 @@ export function recordRun(run: Run): Recording {
     });
   }
   const known = run.causes?.(operations);
-  if (known === undefined) markCauses(items, at, subjects, named.length > 0 ? named : clients.slice(0, 3), servers);
-  else {
+  if (known === undefined) {
+    const scope = violating && { subjects, named };
+    markCauses(items, at, subjects, named.length > 0 ? named : clients.slice(0, 3), servers, scope);
+    const suspects = subjects.server === undefined ? named : [subjects.server];
+    if (violating !== undefined && probe !== undefined) markLastCause(items, violating, suspects, probe);
+  } else {
     const blamed = requests.filter((_, i) => known.calls.has(history.calls[i]!));
-    markKnownCauses(items, at, known, blamed, named, open);
+    markKnownCauses(items, at, known, blamed, named, open, servers);
     const certain = new Set(items.filter(({ cause }) => cause === "step"));
     if (!known.isComplete) markCauses(items, at, subjects, [...new Set([...named, ...known.processes])], servers);
     markCandidates(items, known.candidates, new Map(history.calls.map((call, i) => [call, requests[i]!])), certain);

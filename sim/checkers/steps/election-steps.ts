@@ -14,6 +14,7 @@ import { formatNotification } from "../../wire/packet-log.ts";
 import { ElectionDecoder } from "../../wire/peer-decoders.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatServer } from "./zab-steps.ts";
+import type { HostAction } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 
 /** The decoder of what `server` sends `to` on one connection. */
@@ -38,13 +39,17 @@ export function electionSteps(steps: ZabSteps, server: Server, to: Server, hasDi
         if (rule !== undefined)
           steps.wrongField(
             name,
-            finding`tells ${{ host: to.name }} that it is ${{ zxid: n.zxid, as: formatNotification(n) }}`,
+            finding`tells ${{ host: to.name, action: sendOf(to, n) }} that it is ${{ zxid: n.zxid, as: formatNotification(n) }}`,
             rule,
           );
       },
     },
     hasDialled,
   );
+}
+
+function sendOf(to: Server, n: Notification): HostAction {
+  return { kind: "send", to: to.name, packet: formatNotification(n) };
 }
 
 function takeStep(steps: ZabSteps, server: Server, to: Server, n: Notification, mayBeOld: boolean): void {
@@ -54,7 +59,7 @@ function takeStep(steps: ZabSteps, server: Server, to: Server, n: Notification, 
     const args = { server, to, candidate };
     if (mayBeOld && steps.pastLeaders.of(server.name).has(candidate)) return announce.effect!(args, steps.state);
     return steps.take(server.name, announce, args, () => [
-      finding`names ${{ host: candidate }} as the leader of round ${round}`,
+      finding`names ${{ host: candidate, action: sendOf(to, n) }} as the leader of round ${round}`,
     ]);
   }
   if (zxid < 0) return;
@@ -62,7 +67,7 @@ function takeStep(steps: ZabSteps, server: Server, to: Server, n: Notification, 
   if (mayBeOld && (!server.isLooking || round < server.round || round < (steps.lastRounds.get(server.name) ?? 0)))
     return vote.effect!({ ...args, server: { ...server } }, steps.state);
   steps.take(server.name, vote, args, () => [
-    finding`votes in round ${round} for ${{ host: candidate }} with currentEpoch ${peerEpoch} and ${{ zxid }}`,
+    finding`votes in round ${round} for ${{ host: candidate, action: sendOf(to, n) }} with currentEpoch ${peerEpoch} and ${{ zxid }}`,
     formatServer(server),
   ]);
   steps.lastRounds.set(server.name, round);

@@ -29,7 +29,7 @@ import { Obligations } from "./obligations.ts";
 import type { SessionSteps } from "./session-steps.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
-import type { Finding } from "../../base/finding.ts";
+import type { Finding, HostAction } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 
 export class PeerSteps {
@@ -194,7 +194,8 @@ export class PeerSteps {
 
 function formatSend(to: string, { type, zxid, data }: Packet): Finding {
   const as = formatPacket(type, zxid, data).line ?? packetName(type);
+  const action: HostAction = { kind: "send", to, packet: as };
   // A learner's answer to a ping only repeats the zxid, so it is about no txn.
   const isReport = type === PacketType.ping && data !== null;
-  return finding`sends ${{ host: to }} ${isReport ? as : { zxid, as }}`;
+  return finding`sends ${{ host: to, action }} ${isReport ? as : { zxid, as }}`;
 }

@@ -1,6 +1,7 @@
 /** Reports a step of a procedure whose wait has ended without its result (H5). */
-import type { Finding } from "../../base/finding.ts";
+import type { Finding, HostAction } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
+import { OPERATOR } from "../../base/names.ts";
 import { seconds } from "../../base/text.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 import type { ProcedureRun } from "./procedure-run.ts";
@@ -14,6 +15,7 @@ export function unmetStepReporter(run: ProcedureRun, { op }: ProcedureStep, inde
   const began = seconds(run.world.now);
   return (found) => {
     const ended = seconds(run.world.now);
-    run.report("H5", finding`the step ${step} is not met from ${began} s to ${ended} s: ${found}`);
+    const action: HostAction = { kind: "other", host: OPERATOR, clause: `gives up waiting for ${step}` };
+    run.report("H5", finding`the step ${{ as: step, action }} is not met from ${began} s to ${ended} s: ${found}`);
   };
 }
