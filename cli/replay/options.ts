@@ -73,7 +73,7 @@ export function addOptions(command: Command): Command {
     .option("--html <file>", "draw the run as a self-contained page")
     .option("--open", "open that page in the browser")
     .option("--full", "print the unabridged timeline")
-    .option("-t, --transcript", "print every event instead")
+    .option("-t, --transcript", "print every event and log line instead")
     .option("-p, --packets", "print every packet instead")
     .addOption(new Option("--from <seconds>", "start of the printed range, e.g. 2.5 or 400ms").argParser(instant("s")))
     .addOption(new Option("--until <seconds>", "end of the printed range").argParser(instant("s")))

@@ -149,6 +149,19 @@ test("a transcript of packets can be filtered by host and by time", () => {
   }
 });
 
+test("a transcript has a server's log lines after the event that wrote them, and changes no hash", () => {
+  const recorded = new Transcript({ transcript: true, hosts: ["server3"] });
+  const { report } = timelineOf(ALONE, { attach: (world) => recorded.attach(world) });
+  const { lines } = recorded;
+  const logged = lines.filter(({ text }) => /^ +[\d.]+ {2}server\d +logs (debug|info|warn|error) /.test(text));
+  expect(logged.map(({ text }) => text).join("\n")).toMatch(/server3 +logs info +\w.* \w+=\S/);
+  for (const line of logged) {
+    const event = lines.slice(0, lines.indexOf(line)).findLast((one) => !logged.includes(one));
+    expect([line.hosts, line.at]).toEqual([["server3"], event.at]);
+  }
+  expect(report.hash).toBe(timelineOf(ALONE).report.hash);
+});
+
 test("text helpers turn clauses into sentences and wrap lines", () => {
   expect([seconds(1_234_567), plural(1, "write"), plural(2, "write")]).toEqual(["1.234", "1 write", "2 writes"]);
   expect([list([]), list(["a"]), list(["a", "b", "c"])]).toEqual(["none", "a", "a, b and c"]);
