@@ -77,9 +77,11 @@ function formatCrossed(crossed: Readonly<Record<string, number>> | undefined): s
 }
 
 /** The `uptime` waiver lets a server exit, and suspends no invariant. */
-function formatPass({ waivers = {} }: CampaignReport): string {
-  if (Object.keys(waivers).every((name) => name === "uptime")) return "All invariants held";
-  return "Passed, with relaxed checks in the runs whose faults destroy or corrupt data";
+function formatPass({ waivers = {}, finished }: CampaignReport): string {
+  const isRelaxed = Object.keys(waivers).some((name) => name !== "uptime");
+  const relaxed = "with relaxed checks in the runs whose faults destroy or corrupt data";
+  if (!finished) return `Stopped before its end. No seed has failed so far${isRelaxed ? `, ${relaxed}` : ""}`;
+  return isRelaxed ? `Passed, ${relaxed}` : "All invariants held";
 }
 
 function formatExcused({ waivers = {}, search }: CampaignReport): string[] {

@@ -135,7 +135,9 @@ fullTest("explore: Ctrl-C finishes the running seeds, and saves the results so f
   const report = reportIn("long");
   expect(report.finished).toBe(false);
   expect(report.seeds[0]!.count).toBeGreaterThan(0);
-  expect(out).toMatch(/^stopped after \d+ of 1000000 seeds; the same command resumes from there\n.*\nhash .*\n.+\n$/);
+  expect(out).toMatch(
+    /^stopped after \d+ of 1000000 seeds; the same command resumes from there\n.*\nhash .*\nStopped .+\n$/,
+  );
   expect(out).toContain(`hash ${report.hash}\n`);
   expect((await explore("merge", "long")).out).toMatch(/^not finished: long; rerun the original command to resume\n/);
   expect(fs.readdirSync(path.join(root, "long")).toSorted((a, b) => (a < b ? -1 : 1))).toEqual([

@@ -179,6 +179,13 @@ test("merge: refuses reports of different campaigns, with the reason", () => {
   expect(refusal({ ...shard(2, 2), build: "0" })).toThrow("different versions of the code");
 });
 
+test("a campaign that was stopped does not say that it passed, nor does a merge with it", () => {
+  const stopped = { ...shard(2, 2), finished: false };
+  expect(formatCampaign({ ...stopped, waivers: {} }).at(-1)).toBe("Stopped before its end. No seed has failed so far");
+  expect(formatCampaign({ ...stopped, waivers: { durability: 1 } }).at(-1)).toMatch(/^Stopped .*, with relaxed checks/);
+  expect(formatCampaign(joinReports([named(shard(1, 2)), named(stopped, "two")])).at(-1)).toMatch(/^Stopped /);
+});
+
 test("the summary lists a seed that did not finish apart from the violations", () => {
   const tally = new Tally(newReport({}, 1, 1));
   const verdict = (): string[] => formatCampaign(tally.report(1, false)).slice(2);
