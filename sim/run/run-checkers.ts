@@ -2,7 +2,6 @@
 import type { PeerActor } from "../../core/server/peer/peer.ts";
 import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
-import { MICROS_PER_MILLI } from "../base/time.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { FileContents } from "../checkers/disk/file-contents.ts";
 import { writeOrder } from "../checkers/disk/write-order.ts";
@@ -16,7 +15,7 @@ import { SnapshotPace } from "../checkers/snapshot-pace.ts";
 import { Voters } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WholeState } from "../checkers/whole-state.ts";
-import { aftereffectsOf, slownessOf } from "../scenario/bounds.ts";
+import { aftereffectsOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
@@ -28,7 +27,6 @@ import type { Verdict } from "./verdict.ts";
 import type { Observer } from "../faults/fact-listener.ts";
 import { AcceptedLosses } from "../checkers/accepted-losses.ts";
 import { majorityOf } from "../ensemble/electorate.ts";
-import { FAST_NETWORK } from "../world/network/network.ts";
 import { nameOf } from "../base/names.ts";
 import { RemovedFiles } from "../checkers/removed-files.ts";
 
@@ -85,11 +83,8 @@ export function runCheckers(
   const { truth } = guarantees;
   const states = new WholeState(guarantees, (host) => run.databaseOf(host), report);
   guarantees.agreement.explainDigests = states.explainDigests;
-  // A narrow window passes a reply in several round trips.
-  const { window, latency } = scenario.network;
-  const drainsWithin = slownessOf(scenario) * MICROS_PER_MILLI + (window < FAST_NETWORK.window ? 8 * latency[1] : 0);
   const steps = new StepChecker(
-    { names, voters: voters.current, firstCounter, drainsWithin, disks: truth, peerOf, ...clocks },
+    { names, voters: voters.current, firstCounter, disks: truth, peerOf, ...clocks },
     reportStep,
   );
   const recoveries = new RecoveryCheck(

@@ -1,4 +1,5 @@
 /** A read-only view of a network's traffic. The simulated network and the proxy of real runs both offer it. */
+import type { Micros } from "../base/time.ts";
 import type { End } from "../world/network/impairments.ts";
 
 /** Every server listens on these ports, on a host of its own. */
@@ -16,6 +17,8 @@ export interface TappedEnd {
   /** Only in a simulation: whether its process still takes it for open, and how many bytes that has read from it. */
   readonly open?: boolean;
   readonly received?: number;
+  /** @internal Only in a simulation: when it last had nothing left to send while its process did not read from it. */
+  readonly drainedWhilePausedAt?: Micros;
 }
 
 export interface Tappable {

@@ -7,6 +7,7 @@ import type { Finding } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 import { exactSeconds } from "../../base/text.ts";
 import type { Micros } from "../../base/time.ts";
+import type { TappedEnd } from "../../wire/tap.ts";
 import type { PartialRequest } from "./partial-request.ts";
 
 export interface Contact {
@@ -19,6 +20,8 @@ export interface Contact {
   answeredAt: Micros;
   /** A part of a request renews the session too. */
   readonly partial: PartialRequest;
+  /** So does a client that takes all replies while the server does not read its connection. */
+  readonly serverEnd: TappedEnd;
   /** The first request since the server last reported the session. */
   unreported: { readonly xid: number; answeredAt: Micros } | undefined;
   /** When the server last reported the session, or applied its createSession. */
@@ -36,11 +39,12 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
     super(() => new Set());
   }
 
-  open(host: string, session: bigint, timeout: number, partial: PartialRequest): Contact {
+  open(host: string, session: bigint, timeout: number, partial: PartialRequest, serverEnd: TappedEnd): Contact {
     const contact = {
       session,
       timeout,
       partial,
+      serverEnd,
       unanswered: 1,
       answeredAt: -1,
       unreported: undefined,
@@ -82,8 +86,8 @@ function grantedTo({ timeout }: Contact, { minSessionTimeout, maxSessionTimeout 
 }
 
 /** The latest time at which a connection without an unanswered request can have renewed its session. */
-function lastRenewalOf({ answeredAt, partial }: Contact, granted: Millis): Micros {
-  return Math.max(answeredAt, partial.renewsUntil(granted));
+function lastRenewalOf({ answeredAt, partial, serverEnd }: Contact, granted: Millis): Micros {
+  return Math.max(answeredAt, partial.renewsUntil(granted), serverEnd.drainedWhilePausedAt ?? -Infinity);
 }
 
 /** During an outage, a client repeats a handshake that is closed without an answer. The first explains as much as all. */

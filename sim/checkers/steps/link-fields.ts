@@ -168,8 +168,7 @@ export class LinkFields {
     const [{ name }, { contacts }, now] = [this.link.learner, this.#sessions, this.#steps.setup.now()];
     if (now > this.#reports[0]) this.#reports = [now, this.#reports[0]];
     const [touches, before] = [packets.readTouches(data) ?? [], this.#reports[1]];
-    const since = before - (this.#steps.setup.drainsWithin ?? 0);
-    const unexplained = touches.find((touch) => !contacts.explains(name, touch, since, this.#settings));
+    const unexplained = touches.find((touch) => !contacts.explains(name, touch, before, this.#settings));
     if (unexplained !== undefined) {
       return {
         rule: "a learner reports only sessions that it has heard from since the last ping, with their timeouts",

@@ -158,7 +158,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       connectRequest: (request) => {
         [hello, restoredIn] = [this.#helloOf(host, request), this.#restoredIn];
         const partial = new PartialRequest(decoder, serverEnd, this.#setup.now);
-        contact = this.contacts.open(host, hello.session, hello.timeout, partial);
+        contact = this.contacts.open(host, hello.session, hello.timeout, partial, serverEnd);
       },
       connectResponse: (response) => {
         if (hello === undefined) return;

@@ -33,8 +33,6 @@ export interface ZabSetup {
   readonly voters: Electorate;
   /** testingonly.initialZxid */
   readonly firstCounter: number;
-  /** How long after its last reply a slow network can still be draining a client's connection. */
-  readonly drainsWithin?: Micros;
   readonly disks: DiskTruth;
   readonly now: () => Micros;
   readonly wallOf: (host: string) => number;

@@ -87,6 +87,7 @@ export class Side implements Subject {
   /** The connection has ended, and a fault keeps that from its actor. */
   #isEndHeld = false;
   #paused = false;
+  #drainedWhilePausedAt: Micros = -Infinity;
   #deliveryDue = false;
   #needsDrained = false;
   /** The `drained` events that are on their way to its actor. */
@@ -137,9 +138,20 @@ export class Side implements Subject {
     return this.#out.tail - this.#out.handed;
   }
 
+  /** @internal The last time at which its actor had paused it, and had an empty send queue or was told of one. */
+  get drainedWhilePausedAt(): Micros {
+    const isSoNow = this.#paused && this.open && this.queued === 0;
+    return isSoNow ? this.#network.agenda.now : this.#drainedWhilePausedAt;
+  }
+  /** Call it before that state can end. */
+  #noteDrainedWhilePaused(): void {
+    if (this.#paused) this.#drainedWhilePausedAt = this.drainedWhilePausedAt;
+  }
+
   /** Takes bytes; {@link pump} moves them. */
   send(bytes: Uint8Array, start: number, end: number): void {
     if (!this.#isLive) return;
+    this.#noteDrainedWhilePaused();
     this.#network.tap?.(this, this.#other?.name ?? "", bytes, start, end);
     this.#out.push(bytes, start, end);
   }
@@ -173,6 +185,7 @@ export class Side implements Subject {
 
   /** As on a real host, a connection that has ended already keeps its cause. */
   close(within?: Millis): void {
+    this.#noteDrainedWhilePaused();
     this.#isClosedByActor = true;
     this.#isEndHeld = false;
     if (!this.#isLive) return;
@@ -204,6 +217,7 @@ export class Side implements Subject {
   }
   resume(): void {
     if (!this.#paused) return;
+    this.#noteDrainedWhilePaused();
     this.#paused = false;
     if (this.#isLive) this.#deliverSoon();
   }
@@ -359,6 +373,7 @@ export class Side implements Subject {
   #end(cause: CloseCause): void {
     if (!this.#isLive) return;
     if (this.host.paused) return this.host.defer(this, Kind.failed, CAUSES.indexOf(cause));
+    this.#noteDrainedWhilePaused();
     const lateness = this.#lateness;
     this.#state = "closed";
     this.#discardInput();
@@ -374,6 +389,7 @@ export class Side implements Subject {
 
   #onClosed(cause: CloseCause): void {
     if (this.host.paused) return this.host.defer(this, Kind.closed, CAUSES.indexOf(cause));
+    this.#noteDrainedWhilePaused();
     this.#isEndHeld = false;
     if (this.conn !== NO_CONN) this.host.closed(this, cause);
   }
@@ -382,6 +398,7 @@ export class Side implements Subject {
     if (!this.#isLive) return;
     if (this.host.paused) return this.host.defer(this, Kind.drained, 0);
     this.#drainsDue--;
+    if (this.#paused) this.#drainedWhilePausedAt = this.#network.agenda.now;
     this.host.drained(this);
   }
 

@@ -12,6 +12,12 @@ const NEW_VOTERS = {
   find: "|| «mayElectWithNewVoters(s)»",
   replace: "false",
 };
+const DRAIN_RENEWS_NOTHING = patch(
+  "Z1",
+  "sim/checkers/steps/contacts.js",
+  "serverEnd.drainedWhilePausedAt",
+  "undefined",
+);
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
@@ -306,21 +312,10 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("F6", "sim/checkers/disk-truth.js", "|| «this.#isStandalone»", "false"),
   },
   "half-a-request-renews-its-session": {
-    bug: {
-      violates: "Z1",
-      edits: [
-        {
-          file: "sim/checkers/steps/contacts.js",
-          find: "partial.renewsUntil(granted)",
-          replace: "-Infinity",
-        },
-        { file: "sim/run/run-checkers.js", find: "8 * latency[1]", replace: "0" },
-      ],
-    },
+    bug: patch("Z1", "sim/checkers/steps/contacts.js", "partial.renewsUntil(granted)", "-Infinity"),
   },
-  "narrow-window-drains-after-a-ping": {
-    bug: patch("Z1", "sim/run/run-checkers.js", "window < FAST_NETWORK.window", "false"),
-  },
+  "narrow-window-drains-after-a-ping": { bug: DRAIN_RENEWS_NOTHING },
+  "paused-connection-drains-long-after-its-last-reply": { bug: DRAIN_RENEWS_NOTHING },
   "snapshot-ends-while-epochs-are-rewritten": {
     bug: patch("F5", "sim/checkers/disk/write-order.js", "disks.removals.paused.has(host)", "false"),
   },
