@@ -307,14 +307,13 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     if (this.clock.monotonic(agenda.now) < due) return this.#scheduleDeadline();
     const actor = this.#begin("deadline", "onDeadline", due, 0);
     if (this.#isRecording) this.#world.trace.detail(`of ${due}`);
-    const { txnsLogged } = this.#facts;
+    const { progress } = this.#facts;
     try {
       actor.onDeadline(this.#outbox);
     } catch (error) {
       return this.#threw(error);
     }
-    // The log gathers txns while a sync is in progress, so logging one may have no effect yet.
-    const didNothing = this.#outbox.isEmpty && this.#facts.txnsLogged === txnsLogged;
+    const didNothing = this.#outbox.isEmpty && this.#facts.progress === progress;
     this.#spin = didNothing && actor.deadline() === due ? this.#spin + 1 : 0;
     if (this.#spin === 1) this.#spinBeganAt = agenda.now;
     if (this.#spin > this.longestSpin) {

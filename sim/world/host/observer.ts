@@ -81,8 +81,10 @@ export function addObserver(all: Observers, observer: HostObserver): void {
 
 /** Passes what one host's actor reports to the observers. It allocates nothing, since every txn passes through it. */
 export class HostFacts implements Facts {
-  txnsLogged = 0;
   hasRecovered = false;
+  #txnsLogged = 0;
+  /** Since the last start. To expire one session again and again is no progress. */
+  readonly #expired = new Set<string | undefined>();
   readonly #host: string;
   readonly #all: Observers;
 
@@ -91,8 +93,16 @@ export class HostFacts implements Facts {
     this.#all = observers;
   }
 
+  /**
+   * Grows with work that need not have an effect. The log gathers txns while a sync is in progress. A session without a
+   * connection expires unseen if it is local, or if its closeSession has to wait.
+   */
+  get progress(): number {
+    return this.#txnsLogged + this.#expired.size;
+  }
+
   logged(zxid: number): void {
-    this.txnsLogged++;
+    this.#txnsLogged++;
     for (const one of this.#all.onLogged) one.onLogged(this.#host, zxid);
   }
   durable(zxid: number): void {
@@ -109,6 +119,7 @@ export class HostFacts implements Facts {
   }
   recovered(zxid: number, digest: number): void {
     this.hasRecovered = true;
+    this.#expired.clear();
     for (const one of this.#all.onRecovered) one.onRecovered(this.#host, zxid, digest);
   }
   role(role: RoleName, epoch: number): void {
@@ -151,6 +162,7 @@ export class HostFacts implements Facts {
     for (const one of this.#all.onDroppedLearner) one.onDroppedLearner(this.#host, learner, reason);
   }
   mark(mark: ServerMark, detail?: string): void {
+    if (mark === "sessionExpired" || mark === "localSessionExpired") this.#expired.add(detail);
     for (const one of this.#all.onMark) one.onMark(this.#host, mark, detail);
   }
   refused(what: Refusal, detail: string, zxid?: number): void {

@@ -9,6 +9,7 @@ import { Disk } from "../../../sim/world/disk/disk.ts";
 import { around, violationWith } from "../../support/planted-bugs.ts";
 import { runWithHistory } from "../../support/simulated.ts";
 import { EPOCH_NOT_WRITTEN } from "../../../core/storage/epochs.ts";
+import { ClientSessions } from "../../../core/server/clients/sessions.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 
 test("F3: a server skips the snapshots that come due while it syncs the name of another", () => {
@@ -35,6 +36,16 @@ test("L1: a damaged leader of an epoch that was never established is repaired", 
   const faults = [...crashes, { when: { host: "server3", fact: "adopted", nth: 2 }, fault: lost }];
   const { violation, marks } = runScenario(scenario({ faults, calmAt: 3000, phases: [] }));
   expect([violation, marks.has("too many damaged to repair")]).toEqual([undefined, false]);
+});
+
+test("L6 is violated if a server expires the same session in every turn", () => {
+  let turns = 0;
+  const expiresAgain = () => {
+    around(ClientSessions, "deadline", (deadline) => (turns < 50 ? 0 : deadline()))();
+    around(ClientSessions, "onDeadline", (_, __, cx) => (turns++, cx.facts.mark("localSessionExpired", "0x1")))();
+  };
+  const given = scenario({ voters: 1, clients: [{}], calmAt: 100, phases: [] });
+  expect(violationWith(expiresAgain, given)?.invariant).toBe("L6");
 });
 
 test("L5: a follower that is still busy after the heal may lose its leader", () => {
