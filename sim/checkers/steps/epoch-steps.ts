@@ -16,6 +16,8 @@ export class EpochSteps {
   readonly #steps: ZabSteps;
   /** The last currentEpoch that each server has put in place. It is checked then, since it may be durable at once. */
   readonly #adopting = new Map<string, number>();
+  /** The same for currentEpoch.tmp, which a start relies on if it cannot read currentEpoch. */
+  readonly #prepared = new Map<string, number>();
   /** The violation of such a write waits until the write has ended, so that a timeline shows it. */
   readonly #held = new Map<string, Parameters<ReportStep>>();
   /**
@@ -28,7 +30,8 @@ export class EpochSteps {
     this.#steps = steps;
   }
 
-  onDiskOp(server: Server, { verb, otherName }: DiskRequest, { kind }: DiskOutcome): void {
+  onDiskOp(server: Server, { verb, name, otherName }: DiskRequest, { kind }: DiskOutcome): void {
+    if (verb === "append" && name.endsWith("/currentEpoch.tmp")) return this.#onPreparing(server, name);
     if (verb !== "rename" && verb !== "syncDirectory") return;
     for (const file of FILES) {
       const key = `${server.name} ${file}`;
@@ -64,7 +67,8 @@ export class EpochSteps {
     }
     if (currentEpoch === server.currentEpoch) return;
     const args = { server, epoch: currentEpoch };
-    const isChecked = currentEpoch > server.currentEpoch && currentEpoch === this.#adopting.get(name);
+    const isWritten = currentEpoch === this.#adopting.get(name) || currentEpoch === this.#prepared.get(name);
+    const isChecked = currentEpoch > server.currentEpoch && isWritten;
     if (isChecked) writeCurrentEpoch.effect!(args, steps.state);
     else
       steps.take(name, writeCurrentEpoch, args, () => [
@@ -85,11 +89,25 @@ export class EpochSteps {
     if (this.#held.delete(host)) this.#steps.fail(invariant!, what!);
   }
 
+  /** A start takes the temporary file's epoch only if it is the accepted one. */
+  #onPreparing(server: Server, file: string): void {
+    const epoch = Number(this.#steps.setup.disks.textOf(server.name, file));
+    if (epoch !== server.acceptedEpoch || epoch <= server.currentEpoch) return;
+    this.#checkAdoption(server, epoch);
+    this.#prepared.set(server.name, epoch);
+  }
+
   #onAdopting(server: Server): void {
     const steps = this.#steps;
     const epoch = steps.setup.disks.writtenEpochOf(server.name, "currentEpoch");
     // A removed file is written again with the value that it had.
     if (epoch === server.currentEpoch && steps.setup.disks.removals.suspended.has(server.name)) return;
+    this.#checkAdoption(server, epoch);
+    this.#adopting.set(server.name, epoch);
+  }
+
+  #checkAdoption(server: Server, epoch: number): void {
+    const steps = this.#steps;
     // A leader's write may end after its role. A server that accepts a loss writes an epoch that it had before.
     const isLate = server.link === undefined && epoch > server.currentEpoch;
     const term = server.term ?? (isLate ? steps.lastTerms.get(server.name) : undefined);
@@ -101,7 +119,6 @@ export class EpochSteps {
         formatServer(server),
       ]);
     });
-    if (violation !== undefined) this.#held.set(server.name, violation);
-    this.#adopting.set(server.name, epoch);
+    if (violation !== undefined && !this.#held.has(server.name)) this.#held.set(server.name, violation);
   }
 }

@@ -130,6 +130,20 @@ test.each(["acceptedEpoch", "currentEpoch"])("Z1: a failed write of %s may reach
   expect(logged).toContain(EPOCH_NOT_WRITTEN);
 });
 
+test("D2: an observer without a log may start with the epoch of currentEpoch.tmp", () => {
+  const host = "server4";
+  const faults = [
+    crashAt(200, "server3", { down: 1 }),
+    crashAt({ host, disk: "sync", name: "currentEpoch", nth: 3 }, host, { down: 300 }),
+    faultAt(450, { kind: "diskError", host, verb: "readAt", name: "currentEpoch", error: "io", times: 1 }),
+  ];
+  const clients = [{ steps: [{ at: 100, op: "create", path: "/a" }] }];
+  const given = scenario({ observers: 1, ensemble: { observerLogs: false }, clients, faults, calmAt: 900, phases: [] });
+  const { violation, account } = runScenario(given);
+  expect(violation).toBeUndefined();
+  expect(account.faults.map(({ outcome }) => outcome)).toEqual(["as written", "as written", "as written"]);
+});
+
 /** A learner gets a SNAP under steady writes, and is killed after this operation of its disk. */
 function killedAfterSnap(disk: "rename" | "sync", name: string): Scenario {
   const faults = [

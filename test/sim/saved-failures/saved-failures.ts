@@ -317,6 +317,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "narrow-window-drains-after-a-ping": { bug: DRAIN_RENEWS_NOTHING },
   "paused-connection-drains-long-after-its-last-reply": { bug: DRAIN_RENEWS_NOTHING },
   "local-sessions-expire-one-per-turn": { bug: patch("L6", "sim/world/host/observer.js", "this.#expired.size", "0") },
+  "start-reads-the-temporary-epoch-file": {
+    bug: patch("Q2", "sim/checkers/steps/epoch-steps.js", "this.#onPreparing(server, name)", "undefined"),
+  },
   "snapshot-ends-while-epochs-are-rewritten": {
     bug: patch("F5", "sim/checkers/disk/write-order.js", "disks.removals.paused.has(host)", "false"),
   },
