@@ -8,7 +8,7 @@ import type { ProcedureStep } from "../scenario/procedure.ts";
 type Servers = readonly string[];
 export type Outcome = Pick<ProcedureStep & { op: "awaitLeader" }, "keeps" | "acceptLoss">;
 
-/** The setup steps, which give the servers their first history, end by this time. Faults come after it. */
+/** Faults come after this time, and after the setup steps, which give the servers their first history. */
 export const PROCEDURE_FROM: Millis = 400;
 /** Delays between two starts: from none to more than an election takes. */
 const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];

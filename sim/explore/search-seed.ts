@@ -122,10 +122,13 @@ export class SeedSearch {
   #runFirst(): void {
     const { scenario } = this;
     const points: ServerPoint[] = [];
-    const recorder = this.#run((point) => {
-      if (point.at < this.#options.from) this.#planner.markCommon(point.kind);
+    // A procedure relies on the state that its setup leaves, and a slow setup ends after `from`.
+    let isInSetup = scenario.procedure !== undefined;
+    const onPoint = (point: ServerPoint): void => {
+      if (isInSetup || point.at < this.#options.from) this.#planner.markCommon(point.kind);
       else points.push(point);
-    });
+    };
+    const recorder = this.#run(onPoint, { onSetupEnd: () => void (isInSetup = false) });
     this.#count(scenario.faults, recorder);
     if (this.#options.events > 0) this.#planner.record(scenario, points);
   }
@@ -172,7 +175,7 @@ export class SeedSearch {
     return { ...(mutants && { mutants }), ...(attach && { attach }) };
   }
 
-  #run(onPoint: (point: ServerPoint, world: Simulator) => void): ServerPoints {
+  #run(onPoint: (point: ServerPoint, world: Simulator) => void, more: RunOptions = {}): ServerPoints {
     const { scenario } = this;
     const faults = faultNames(serversOf(scenario).length, this.#options.only);
     let recorder: ServerPoints | undefined;
@@ -181,7 +184,7 @@ export class SeedSearch {
       recorder = new ServerPoints(world, scenario, faults, (point) => onPoint(point, world));
       if (this.#options.events === 0 && this.reports.length === 0) recorder.stop();
     };
-    this.reports.push(runScenario(scenario, { ...this.#runOptions, attach }));
+    this.reports.push(runScenario(scenario, { ...this.#runOptions, ...more, attach }));
     return recorder!;
   }
 

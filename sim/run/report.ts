@@ -43,6 +43,8 @@ export interface RunOptions {
   readonly requireFaults?: boolean;
   /** @internal See server-classes.ts. */
   readonly exportedClasses?: boolean;
+  /** @internal Called when the setup of a procedure has ended. */
+  readonly onSetupEnd?: () => void;
 }
 
 /** The result of {@link runScenario}. */
@@ -83,4 +85,5 @@ export const RUN_OPTIONS: OptionNames<RunOptions> = {
   budget: true,
   requireFaults: true,
   exportedClasses: true,
+  onSetupEnd: true,
 };

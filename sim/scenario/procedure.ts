@@ -64,6 +64,12 @@ export interface Procedure {
   readonly steps: readonly ProcedureStep[];
 }
 
+/** The steps before the first one with a time are the setup, which gives the servers their first history. */
+export function setupLengthOf({ steps }: Procedure): number {
+  const firstTimed = steps.findIndex(({ at }) => at !== undefined);
+  return Math.max(firstTimed, 0);
+}
+
 const hosts = v.pipe(v.array(text), v.minLength(1, "expected one server or more"));
 /** The limit of `at`, `after` and `every` is half an hour. */
 const TIME_MAX = 1_800_000;

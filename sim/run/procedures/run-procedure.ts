@@ -9,7 +9,7 @@ import type { Files, Volume } from "./files.ts";
 import { currentFiles, exchangeVolume, replaceData, withCorruptSnapshots } from "./files.ts";
 import { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
-import { formatStep } from "../../scenario/procedure.ts";
+import { formatStep, setupLengthOf } from "../../scenario/procedure.ts";
 import { finding } from "../../base/finding.ts";
 import { Reasons } from "../../checkers/reasons.ts";
 import { DerivedState } from "../../checkers/derived-state.ts";
@@ -31,7 +31,9 @@ export function runProcedure(scenario: Scenario, options: RunOptions): Report {
   });
   const derived = new DerivedState(run.world, run.verdict.reportLatent, reasons, timing);
   const backups = new Map<string, Files>();
+  const setupLength = setupLengthOf(scenario.procedure!);
   for (const [index, step] of scenario.procedure!.steps.entries()) {
+    if (index === setupLength) options.onSetupEnd?.();
     const { at = 0, after = 0 } = step;
     if (at > run.now || after > 0) run.runTo(Math.max(at, run.now + after));
     if (run.verdict.isOver) break;

@@ -3,7 +3,8 @@ import { expect, test } from "vitest";
 import type { MutantName } from "../../../core/mutants.ts";
 import { exploreSeed, scenarioOf } from "../../../sim/explore/explore-seed.ts";
 import { PROCEDURES } from "../../../sim/explore/procedures.ts";
-import { readScenario, writeScenario } from "../../../sim/index.ts";
+import { SeedSearch } from "../../../sim/explore/search-seed.ts";
+import { FAST_DISK, readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
 import { sample, sized } from "../../support/size.ts";
 
 const SEEDS_EACH = sized(1, 3);
@@ -20,6 +21,27 @@ test.each(sample(Object.keys(PROCEDURES), 3))("the operator procedure %s is safe
   const outcomes = own.map(({ seed }) => exploreSeed(seed, {}));
   expect(outcomes.map(({ violation }) => violation)).toEqual(Array.from({ length: SEEDS_EACH }));
   expect(outcomes.some(({ triggered }) => triggered.struck > 0)).toBe(true);
+});
+
+test("no fault is placed in a setup that a slow disk makes late", () => {
+  const servers = ["server1", "server2", "server3"];
+  const steps = [
+    { op: "configure", servers, members: servers },
+    { op: "start", servers },
+    { op: "awaitLeader", servers },
+    { op: "write", servers, count: 2 },
+    { op: "kill", servers: ["server1"], at: 1 },
+    { op: "start", servers: ["server1"] },
+    { op: "awaitLeader", servers },
+  ];
+  const disk = { ...FAST_DISK, sync: [10_000, 10_000] };
+  const given = scenario({ disk, procedure: { kind: "restart", steps }, calmAt: 60_000 });
+  const setUp = runScenario({ ...given, procedure: { kind: "setup", steps: steps.slice(0, 4) } }).lasted;
+  const search = new SeedSearch(given, { from: 1, events: 4000, only: ["pause"] });
+  search.run();
+  const struck = search.reports.flatMap(({ account }) => account.faults.flatMap(({ struckAt }) => struckAt ?? []));
+  expect(struck.length).toBeGreaterThan(2);
+  expect(Math.min(...struck)).toBeGreaterThanOrEqual(setUp);
 });
 
 test.each<[MutantName, string]>([
