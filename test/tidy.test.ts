@@ -215,7 +215,7 @@ test("core, sim and check use no real clock, unseeded randomness, locale or Prom
 /** The folders of test/ that mirror no source folder. Their subfolders are free. */
 const SUITES = ["campaigns", "compat", "docs", "interop", "package", "properties", "support"];
 /** Folders of data, which may be anywhere. */
-const DATA = ["certificates", "fixtures"];
+const DATA = ["certificates", "fixtures", "saved-failures"];
 
 test("every folder of tests mirrors a folder of the source, or is one of the suites", () => {
   const folders = new Set(FILES.map((file) => dirname(file)));

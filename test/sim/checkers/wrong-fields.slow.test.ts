@@ -193,6 +193,7 @@ test.each([
   const calls = [{ server: "server1", request: { op: "create" }, asked, answered: 950, err: 0 }];
   const terms = { proposed: new Map([[1, 0]]), committed: new Map([[1, 900]]) };
   const report = vi.fn();
-  checkAnswers({ timeouts, calls, keepAlives }, [], terms, { isUndisturbed: () => true }, [], 10, report);
+  const checkers = { terms, health: { isUndisturbed: () => true }, txnSteps: { of: () => [] } };
+  checkAnswers({ timeouts, calls, keepAlives }, [], checkers, [], 10, report);
   expect(report.mock.calls.map(([id]) => id)).toEqual(reported);
 });
