@@ -95,10 +95,12 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader, reportUnmet: R
   const commands = { loss: 0, ensemble: 0, duringFaults: false, last: -Infinity };
   // A command that its server refuses was out of date, and has changed nothing.
   const refusals = (): number => Math.min(1, servers.filter((server) => hasRefused(run, server)).length);
+  const forgottenBefore = run.choice.forgotten;
+  const spareChoices = (): number => (run.choice.forgotten > forgottenBefore ? 1 : refusals());
   const mayRun = (kind: Waiting["kind"]): boolean =>
     run.now >= commands.last + PATIENCE &&
     (!commands.duringFaults || run.isHealed) &&
-    (kind === "ensemble" ? commands.ensemble < (servers.length >> 1) + refusals() : commands.loss <= refusals());
+    (kind === "ensemble" ? commands.ensemble < (servers.length >> 1) + spareChoices() : commands.loss <= refusals());
   const asking = (): (readonly [string, Waiting, string])[] =>
     servers.flatMap((server) => {
       const waiting = waitingOf(run, server);
@@ -116,6 +118,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader, reportUnmet: R
     if (run.isHealed || run.scenario.faults.length === 0) commands[kind === "ensemble" ? kind : "loss"]++;
     else commands.duringFaults = true;
     commands.last = run.now;
+    if (kind === "ensemble") run.choice.onCommand(server);
     runCommand(run, server, command, reason);
   }
   const trees = deployment.settledTrees(servers, withLeader);

@@ -12,6 +12,7 @@ import { recoveryLimitOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { OPERATOR } from "../../base/names.ts";
 import { ClientHistory } from "../../workload/history.ts";
+import { Choice } from "./choice.ts";
 import { checkClones, withHostNumbers } from "./clones.ts";
 import { Deployment } from "./deployment.ts";
 import type { Files, Volume } from "./files.ts";
@@ -41,6 +42,9 @@ export class ProcedureRun {
   readonly truth: DiskTruth;
   readonly checks: ProcedureChecks;
   readonly marks: Marks = new Marks();
+  readonly choice: Choice = new Choice(() =>
+    [...this.deployment.started].some((server) => this.truth.hasGivenUpHistory(server)),
+  );
   /** Servers whose data the operator last replaced with nothing. */
   readonly emptied: Set<string> = new Set();
   /** The files of each server that are not mounted. */
@@ -79,7 +83,12 @@ export class ProcedureRun {
         this.hasTwoEnsembles ||= this.seeded.has(host) || (isEmpty && this.histories.acknowledged.size > 0);
       },
     };
-    this.deployment = new Deployment(scenario, options, [this.truth, this.marks, origins, ...this.#listeners], report);
+    this.deployment = new Deployment(
+      scenario,
+      options,
+      [this.truth, this.marks, this.choice, origins, ...this.#listeners],
+      report,
+    );
     const { world, roles } = this.deployment.ensemble;
     this.world = world;
     this.checks = new ProcedureChecks(scenario, this.deployment, this.truth, this.verdict);

@@ -438,7 +438,11 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("D2", "sim/checkers/disk-truth.js", "other) || «state.mayBeCorrupt»", "false"),
   },
   "choice-is-refused-during-an-election": {
-    bug: patch("H5", "sim/run/procedures/await-steps.js", "(servers.length >> 1) + «refusals()»", "0"),
+    bug: patch("H5", "sim/run/procedures/await-steps.js", "(servers.length >> 1) + «spareChoices()»", "0"),
+  },
+  "choice-is-forgotten-at-the-end-of-an-election": {
+    bug: patch("H5", "sim/run/procedures/await-steps.js", "run.choice.forgotten > forgottenBefore", "false"),
+    reaches: "history set aside",
   },
   "vote-for-a-member-of-a-new-zoo-cfg": {
     bug: patch(
