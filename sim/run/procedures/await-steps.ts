@@ -95,8 +95,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader, reportUnmet: R
   const commands = { loss: 0, ensemble: 0, duringFaults: false, last: -Infinity };
   // A command that its server refuses was out of date, and has changed nothing.
   const refusals = (): number => Math.min(1, servers.filter((server) => hasRefused(run, server)).length);
-  const forgottenBefore = run.choice.forgotten;
-  const spareChoices = (): number => (run.choice.forgotten > forgottenBefore ? 1 : refusals());
+  const spareChoices = (): number => (run.choice.isForgotten ? 1 : refusals());
   const mayRun = (kind: Waiting["kind"]): boolean =>
     run.now >= commands.last + PATIENCE &&
     (!commands.duringFaults || run.isHealed) &&

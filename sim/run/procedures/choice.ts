@@ -1,15 +1,13 @@
 /**
  * Follows the operator's last choice between two ensembles. A member forgets its command when it begins to serve. If no
- * member has given up its side by then, the command has changed nothing, and the runbook has the operator repeat it.
+ * member has given up its side, the command has changed nothing, and the runbook has the operator repeat it.
  */
 import type { RoleName, ServerMark } from "../../../core/actor.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
 
 export class Choice implements Observer {
-  /** How many commands their member has forgotten before they had any effect. */
-  forgotten = 0;
-  /** The member that was given the last command, until that has an effect or is forgotten. */
-  #holder: string | undefined;
+  /** The last command, until a member sets its history aside. `holder` is the member that was given it. */
+  #open: { readonly holder: string; hasBegunToServe: boolean } | undefined;
   readonly #isSideGivenUp: () => boolean;
 
   /** `isSideGivenUp`: some member's disk records that it is to set its history aside. */
@@ -17,17 +15,19 @@ export class Choice implements Observer {
     this.#isSideGivenUp = isSideGivenUp;
   }
 
-  onCommand(server: string): void {
-    this.#holder = server;
+  get isForgotten(): boolean {
+    return this.#open?.hasBegunToServe === true && !this.#isSideGivenUp();
+  }
+
+  onCommand(holder: string): void {
+    this.#open = { holder, hasBegunToServe: false };
   }
 
   onMark(_host: string, mark: ServerMark): void {
-    if (mark === "historySetAside") this.#holder = undefined;
+    if (mark === "historySetAside") this.#open = undefined;
   }
 
   onRole(host: string, role: RoleName, epoch: number): void {
-    if (host !== this.#holder || epoch === 0 || role === "readonly") return;
-    this.#holder = undefined;
-    if (!this.#isSideGivenUp()) this.forgotten++;
+    if (host === this.#open?.holder && epoch > 0 && role !== "readonly") this.#open.hasBegunToServe = true;
   }
 }

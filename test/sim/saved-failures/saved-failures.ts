@@ -441,7 +441,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("H5", "sim/run/procedures/await-steps.js", "(servers.length >> 1) + «spareChoices()»", "0"),
   },
   "choice-is-forgotten-at-the-end-of-an-election": {
-    bug: patch("H5", "sim/run/procedures/await-steps.js", "run.choice.forgotten > forgottenBefore", "false"),
+    bug: patch("H5", "sim/run/procedures/await-steps.js", "run.choice.isForgotten", "false"),
     reaches: "history set aside",
   },
   "vote-for-a-member-of-a-new-zoo-cfg": {
