@@ -298,7 +298,7 @@ export class SimClient implements ScenarioClient {
   #onFrame(cx: Context, r: Reader): void {
     if (this.#timeout === 0) return this.#onConnectResponse(cx, r);
     const { xid, zxid, err } = readReplyHeader(r);
-    if (xid === Xids.ping) return this.#noteAnswered("ping");
+    if (xid === Xids.ping) return this.#onPingReply(zxid);
     if (xid === FATAL_XID) return;
     if (this.#readOnlyCheck !== undefined) {
       const wrong = this.#readOnlyCheck.onReply(xid, zxid, err);
@@ -415,6 +415,12 @@ export class SimClient implements ScenarioClient {
   #noteAnswered(kind: KeepAlive["kind"]): void {
     const at = this.#keepAlives.findIndex((one) => one.kind === kind);
     if (at >= 0) this.#keepAlives.splice(at, 1)[0]!.answered = this.#options.history.now;
+  }
+
+  #onPingReply(zxid: number): void {
+    this.#noteAnswered("ping");
+    const connection = this.#readOnlyCheck === undefined ? this.#connection : undefined;
+    if (connection !== undefined) this.#options.history.pingAnswered(connection, zxid);
   }
 
   #ping(cx: Context): void {

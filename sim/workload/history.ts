@@ -97,6 +97,13 @@ export interface Connection {
   /** How often the client had forgotten its last zxid before. Its view is monotonic while this stays the same. */
   readonly forgotten?: number;
   readonly heard: ReceivedPacket[];
+  /** @internal The first reply to a ping with each zxid. Like any reply, it follows the events up to that zxid. */
+  pings?: PingReply[];
+}
+
+export interface PingReply {
+  readonly at: Micros;
+  readonly zxid: number;
 }
 
 /** A connection to a read-only server. Its requests are not recorded. */
@@ -216,6 +223,12 @@ export class ClientHistory {
     const connection: Connection = { client, session, server, began: this.#now(), forgotten, heard: [] };
     this.connections.push(connection);
     return connection;
+  }
+
+  /** @internal */
+  pingAnswered(connection: Connection, zxid: number): void {
+    const pings = (connection.pings ??= []);
+    if (pings.at(-1)?.zxid !== zxid) pings.push({ at: this.#now(), zxid });
   }
 
   disconnected(client: string): void {

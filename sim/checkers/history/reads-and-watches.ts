@@ -13,7 +13,7 @@ import type { Micros } from "../../base/time.ts";
 import { explainRead } from "../../model/reply-model.ts";
 import type { Change, TreeModel } from "../../model/tree-model.ts";
 import { formatEvent, WatchModel } from "../../model/watch-model.ts";
-import type { Call, Connection, ReceivedPacket, ReceivedEvent } from "../../workload/history.ts";
+import type { Call, Connection, PingReply, ReceivedPacket, ReceivedEvent } from "../../workload/history.ts";
 import { isWrite } from "../../workload/history.ts";
 import type { Watch } from "../../workload/steps.ts";
 import { covers, isPersistent, formatWatch, triggers, watchOf } from "../../workload/watches.ts";
@@ -32,8 +32,17 @@ interface ClientCursor {
   early: ReceivedEvent[];
 }
 
+/** A connection whose packets have all been checked, except for its replies to pings. */
+interface Idle {
+  readonly cursor: ClientCursor;
+  /** Those that are still to be checked, the earliest last. */
+  readonly pings: PingReply[];
+}
+
 export class ReadsAndWatches {
   readonly #cursors: readonly ClientCursor[];
+  /** A client does not present the zxid of a ping to its next server, so these advance apart from its cursor. */
+  #idle: Idle[] = [];
   readonly #model: TreeModel;
   readonly #options: HistoryOptions;
   readonly #report: ReportViolation;
@@ -60,6 +69,7 @@ export class ReadsAndWatches {
   /** The txn `zxid` changed the model: queues the events that watchers must receive. */
   onChange(path: string, change: Change, zxid: number, acl: readonly Acl[], parentAcl: readonly Acl[]): void {
     for (const { watches } of this.#cursors) watches.onChange(path, change, zxid, acl, parentAcl);
+    for (const { cursor } of this.#idle) cursor.watches.onChange(path, change, zxid, acl, parentAcl);
   }
 
   /** Checks all packets with a zxid below `limit`. The model must be in the state just before `limit`. */
@@ -72,14 +82,21 @@ export class ReadsAndWatches {
         else this.#onRearmed(cursor, heard);
       }
     }
+    for (const { cursor, pings } of this.#idle) {
+      for (let ping = pings.at(-1); ping !== undefined && ping.zxid < limit; ping = pings.at(-1)) {
+        pings.pop();
+        this.#checkNoneMissed(cursor, ping.zxid, "the reply to a ping", ping.at);
+      }
+    }
+    this.#idle = this.#idle.filter(({ pings }) => pings.length > 0);
   }
 
   /** The client's next packet. A server drops watches and undelivered events when the connection ends. */
   #peek(cursor: ClientCursor): ReceivedPacket | undefined {
     while (cursor.at < cursor.connections.length) {
-      const heard = cursor.connections[cursor.at]!.heard[cursor.next];
-      if (heard !== undefined) return heard;
-      if (cursor.at === cursor.connections.length - 1) return undefined;
+      const { heard, pings } = cursor.connections[cursor.at]!;
+      if (cursor.next < heard.length) return heard[cursor.next];
+      if (pings !== undefined) this.#idle.push({ cursor: { ...cursor }, pings: pings.toReversed() });
       cursor.at++;
       cursor.next = 0;
       cursor.watches = new WatchModel(this.#options);

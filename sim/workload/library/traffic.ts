@@ -205,6 +205,7 @@ export class Traffic implements ClientPackets {
     if (xid === Xids.ping) {
       const ping = this.#pings.shift();
       if (ping !== undefined) ping.answered = at;
+      this.#history.pingAnswered(this.connection!, zxid);
       return;
     }
     const sent = (xid === Xids.auth ? this.#auths : this.#inFlight).shift();

@@ -83,6 +83,14 @@ test.each<[string, Act, Act[]]>([
   expect(runScenario(scenario({ ...given, clients })).violation).toBeUndefined();
 });
 
+test("W2: the reply to a ping shows that a library client has missed an event", () => {
+  const steps = at(300, { op: "create", path }, persistentWatch);
+  const given = plan(steps, at(400, { op: "setData", path }, { op: "setData", path }), { calmAt: 2000 });
+  expect(runScenario(given).violation).toBeUndefined();
+  const { violation } = runScenario(given, { mutants: new Set(["persistent-used-up"]) });
+  expect(violation).toMatchObject({ invariant: "W2", what: expect.stringContaining("a ping") });
+});
+
 test("K2: an event must not overtake the result of an earlier reply on its connection", () => {
   const listener = { kind: "data", path, since: 1, users: [] } as const;
   const event = { kind: "event", at: 0, listener, type: 3, path, zxid: 5 } as const;

@@ -71,6 +71,13 @@ function crossWithBugs(fields, { steps = [], faults = [], shows }) {
     expect(violation?.invariant).toBe(bug.violates);
     expect(violation.at).toBeLessThan(LATER);
   });
+
+  test("fails if a client that only pings misses an event", () => {
+    const watcher = { sessionTimeout: 600, steps: [{ at: 330, op: "addWatch", path: "/a" }] };
+    const watched = scenario({ ...given, clients: [...clients, watcher] });
+    expect(runWith({}, watched).violation).toBeUndefined();
+    expect(runWith({ mutant: "persistent-used-up" }, watched).violation?.invariant).toBe("W2");
+  });
 }
 
 describe.each(Object.entries(KINDS))("a run with %s", (_, fields) => {
