@@ -109,13 +109,13 @@ function formatTotal(
   }
   if (passed === 0) return `\nSkipped: ${plural(skipped, "scenario")}.`;
   const partial = entries.filter((one) => one.status === "passed" && one.partial).length;
-  const limits = partial > 0 ? `, ${partial} of them with relaxed checks or not as written` : "";
+  const limits = partial > 0 ? `, ${partial} of them with relaxed or skipped checks, or not as written` : "";
   return `\nPassed: ${plural(passed, "scenario")}${limits}${skipped > 0 ? `; ${skipped} more skipped` : ""}.`;
 }
 
 function testCaseOf(entry: Entry): TestCase {
   const { source: name, seconds, status, violation, output: text } = entry;
-  if (status === "passed") return { name, seconds };
+  if (status === "passed") return { name, seconds, ...(entry.partial === true && { limits: entry.verdict }) };
   if (status === "skipped") return { name, seconds, skipped: linesOf(entry).join("\n") };
   const isError = status !== "failed";
   const type = isError ? status : (violation?.invariant ?? "--require-faults");

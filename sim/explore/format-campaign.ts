@@ -147,8 +147,9 @@ export function writeJunit(report: CampaignReport): string {
   const { seeds, seconds, failures, hash } = report;
   const done = seeds.reduce((sum, { count }) => sum + count, 0);
   const failed = failures.reduce((sum, { times }) => sum + times, 0);
+  const isStopped = !report.finished && failures.length === 0;
   return formatJunit("explore", seconds, { hash }, [
-    { name: `${done - failed} seeds passed`, seconds },
+    { name: `${done - failed} seeds passed`, seconds, ...(isStopped && { limits: formatPass(report) }) },
     ...failures.map(({ seed, invariant, what, times }) => ({
       name: `seed ${seed}`,
       problem: { type: invariant, message: what, text: `${plural(times, "seed")} failed like this` },

@@ -5,6 +5,8 @@ export interface TestCase {
   readonly seconds?: number;
   /** Why the test has no result. */
   readonly skipped?: string;
+  /** What a test that has passed did not check. */
+  readonly limits?: string;
   readonly problem?: {
     /** The test could not be carried out, as opposed to a failure. */
     readonly isError?: boolean;
@@ -40,9 +42,11 @@ export function formatJunit(
   ].join("\n");
 }
 
-function formatCase(command: string, { name, seconds, skipped, problem }: TestCase): string[] {
+function formatCase(command: string, { name, seconds, skipped, limits, problem }: TestCase): string[] {
   const start = `    <testcase classname="${command}" name="${escaped(name)}"${seconds === undefined ? "" : ` time="${seconds}"`}`;
   if (skipped !== undefined) return [`${start}>`, `      <skipped message="${escaped(skipped)}"/>`, `    </testcase>`];
+  if (limits !== undefined)
+    return [`${start}>`, `      <system-out>${escaped(limits)}</system-out>`, `    </testcase>`];
   if (problem === undefined) return [`${start}/>`];
   const { isError, type, message, text } = problem;
   // Some CI servers show only the body, and the output of a test that could not run does not say why.

@@ -44,6 +44,9 @@ test("suite: every file runs whatever the others do, and the text, JSON and JUni
   expect(text.out).toMatch(/a\.json: Could not run[^]*b\.json: Failed.*\n.*NONODE.*\n.*d\.json: Passed\.\n.*relaxed/);
   expect(fs.readFileSync(junit, "utf8")).toMatch(/tests="4" failures="1" errors="1"[^]*\/&lt;a&gt;/);
   expect(fs.readFileSync(junit, "utf8")).toMatch(/<error [^>]*>Could not run: [^<]+<\/error>/);
+  expect(fs.readFileSync(junit, "utf8")).toMatch(
+    /d\.json"[^>]*\/>[^]*<system-out>Passed, but some checks were relaxed/,
+  );
   expect(JSON.parse((await run(folder, { json: true, junit })).out)).toMatchObject({
     servers: "simulated",
     passed: 2,

@@ -184,6 +184,7 @@ test("a campaign that was stopped does not say that it passed, nor does a merge 
   expect(formatCampaign({ ...stopped, waivers: {} }).at(-1)).toBe("Stopped before its end. No seed has failed so far");
   expect(formatCampaign({ ...stopped, waivers: { durability: 1 } }).at(-1)).toMatch(/^Stopped .*, with relaxed checks/);
   expect(formatCampaign(joinReports([named(shard(1, 2)), named(stopped, "two")])).at(-1)).toMatch(/^Stopped /);
+  expect(writeJunit(stopped)).toContain("<system-out>Stopped ");
 });
 
 test("the summary lists a seed that did not finish apart from the violations", () => {
