@@ -96,6 +96,7 @@ export class EnsembleRun {
     this.verdict = new Verdict({
       ...scenario,
       now: () => this.ensemble.world.now,
+      isRunning: () => this.ensemble.world.isRunning,
       stopChecks: () => this.stopStepChecks(),
       circumstancesAt: (invariant, subjects) => ({
         ...this.waivers.circumstancesAt(invariant, subjects, this.checkers.losses, this.checkers.hasFuzzyCopy),
@@ -143,6 +144,7 @@ export class EnsembleRun {
       },
     });
     const { world } = this.ensemble;
+    this.waivers.watch(world.network.agenda.interference);
     this.history = new ClientHistory(
       () => world.now,
       (server) => this.checkers.epochs.of(server),

@@ -54,6 +54,7 @@ import { serverClassesOf } from "./server-classes.ts";
 import { checkState } from "./results/check-state.ts";
 import { ResultChecks } from "./results/result-checks.ts";
 import { StandaloneHistory } from "./results/standalone-history.ts";
+import { UNCHECKED_RESULTS } from "./results/unchecked.ts";
 import { watchLogTiming } from "../checkers/log-timing.ts";
 
 const SERVER = "server1";
@@ -71,6 +72,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const verdict: Verdict = new Verdict({
     ...scenario,
     now: () => world.now,
+    isRunning: () => world.isRunning,
     stopChecks,
     circumstancesAt: (invariant, subjects) => ({
       ...waivers.circumstancesAt(invariant, subjects),
@@ -141,6 +143,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       ),
   });
   const { world } = ensemble;
+  waivers.watch(world.network.agenda.interference);
   const timing = watchLogTiming({
     world,
     disks,
@@ -214,7 +217,6 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   // The server then refuses to start, or refuses the clients that have seen the lost txns.
   const hasLostData = (): boolean =>
     now() > scenario.calmAt + AFTER_LOSS && (operator.refusing.size > 0 || !mustHold(waivers, "L1"));
-  const unchecked: string[] = [];
   const fails = (what: string): false => {
     report("L1", finding`${what}`);
     return false;
@@ -250,7 +252,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const checkLiveState = (): void => {
     const state = serverOf();
     if (verdict.isOver || !results.mustHold) return;
-    if (state === undefined) return void unchecked.push("the final state of a server that does not start");
+    if (state === undefined) return void results.unchecked.push(UNCHECKED_RESULTS.ofRefusingServer);
     const model = log.modelAt(state.tree.lastProcessedZxid);
     const [committed, reapingSince] = [served.committed(), served.reapingSince()];
     checkState({ scenario, ensemble, committed, model, databaseOf: () => state, reapingSince }, report);
@@ -267,8 +269,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     run(scenario.calmAt, () => false);
     if (verdict.isOver) return awaitExpectations();
     const serves = checkService();
+    const wasOver = verdict.isOver;
     checkLiveState();
-    if (serves) restart();
+    // The restart would look like a cause of a wrong state.
+    if (serves && verdict.isOver === wasOver) restart();
     if (results.mustHold) verdict.checkHistory(() => results.checkAll(served.committed()));
     results.conclude();
     if (!serves) return;
@@ -293,7 +297,6 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const uncheckedSteps = [
     handshakes.unchecked,
     ...results.unchecked,
-    ...unchecked,
     probes.conformance.length > 0 && "the steps during conformance probes",
   ].filter((part) => typeof part === "string");
   return {

@@ -20,6 +20,8 @@ const STEP_RULES: readonly InvariantId[] = ["A3", "D2", "D3", "I9", "Q1"];
 
 interface Run extends Pick<Scenario, "strict" | "failFast"> {
   readonly now: () => Micros;
+  /** False while a phase or a final check looks at the state between events. Absent where no event is known. */
+  readonly isRunning?: () => boolean;
   /** Absent if no exception applies to the run. */
   readonly circumstancesAt?: (invariant: InvariantId, subjects: Subjects) => Circumstances;
   /** Ends the checks of steps and copies, whose state has no meaning after a wrong step. */
@@ -50,17 +52,17 @@ export class Verdict {
     return this.#stall !== undefined;
   }
 
-  readonly report: ReportViolation = (invariant, found, when = this.#run.now()) => {
+  readonly report: ReportViolation = (invariant, found, when) => {
     if (this.isOver) return;
     const exception = this.#excuse(invariant, found);
     if (exception !== undefined && !exception.endsRun) return;
-    this.#violation = violationOf(invariant, found, when);
+    this.#violation = this.#violationOf(invariant, found, when);
     if (exception !== undefined) this.#stall = this.#violation;
   };
 
   /** Ends the run, whatever its faults have waived. */
-  readonly reportUnexcused: ReportViolation = (invariant, found, when = this.#run.now()) => {
-    this.#violation ??= violationOf(invariant, found, when);
+  readonly reportUnexcused: ReportViolation = (invariant, found, when) => {
+    this.#violation ??= this.#violationOf(invariant, found, when);
   };
 
   readonly reportStep: ReportStep = (invariant, found, countsQuorum = false) => {
@@ -71,13 +73,13 @@ export class Verdict {
   readonly reportWrongStep: ReportViolation = (invariant, found) => {
     if (this.#run.failFast === true) return this.report(invariant, found);
     if (this.isOver || this.#excuse(invariant, found) !== undefined) return;
-    this.#wrongStep ??= violationOf(invariant, found, this.#run.now());
+    this.#wrongStep ??= this.#violationOf(invariant, found);
     this.#run.stopChecks?.();
   };
 
   /** Wrong state that has done no harm yet. The run and its checks go on, and it is the verdict if they find nothing. */
   readonly reportLatent: ReportViolation = (invariant, found) => {
-    this.#latent ??= violationOf(invariant, found, this.#run.now());
+    this.#latent ??= this.#violationOf(invariant, found);
   };
 
   /** Runs the checks of the final history. They also follow a violation of liveness, because they may show its cause. */
@@ -112,6 +114,15 @@ export class Verdict {
         return excused.length === 0 ? one : { ...one, excused };
       }),
     };
+  }
+
+  /** `when`: the time of the violating event, if that is over. V1 is an audit after a sample of the events. */
+  #violationOf(invariant: InvariantId, found: Finding, when?: Micros): Violation {
+    const at = when ?? this.#run.now();
+    const violation = { invariant, what: found.text, at: toMillis(at), subjects: found.subjects };
+    const isInEvent = this.#run.isRunning?.() === true && invariant !== "V1";
+    const hasEvent = isInEvent || when !== undefined || found.action !== undefined;
+    return hasEvent ? withViolatingEvent(violation, found, at) : violation;
   }
 
   #unexcusedViolation(): Violation | undefined {
@@ -160,8 +171,4 @@ function covers({ invariants, waiver, applies = () => true }: Exception, reporte
 
 function toMillis(time: Micros): number {
   return Math.floor(time / MICROS_PER_MILLI);
-}
-
-function violationOf(invariant: InvariantId, found: Finding, when: Micros): Violation {
-  return withViolatingEvent({ invariant, what: found.text, at: toMillis(when), subjects: found.subjects }, found, when);
 }

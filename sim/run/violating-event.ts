@@ -16,7 +16,7 @@ export function withViolatingEvent(violation: Violation, { action }: Finding, at
   return violation;
 }
 
-/** Undefined unless a checker of a simulated scenario has reported the violation. */
+/** Undefined unless a checker of a simulated scenario has reported the violation, and knows its event. */
 export function violatingEventOf(violation: Violation): ViolatingEvent | undefined {
   return events.get(violation);
 }

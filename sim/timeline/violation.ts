@@ -85,7 +85,10 @@ export function formatVerdict(
     lines.push(`The run has no such crash: recovery was tried on a crashed copy of ${subjects.server}'s disk.`);
   for (const operation of named.operations.slice(0, TXNS_MAX)) {
     const holders = servers.filter((server) => truth.holds(server, operation.zxid));
-    const disks = holders.length === 0 ? "It is not durable on any server." : `It is now durable on ${list(holders)}.`;
+    const disks =
+      holders.length === 0
+        ? "At the end of the run, no server has it on disk."
+        : `It is now durable on ${list(holders)}.`;
     lines.push(`${formatZxid(operation.zxid)}: ${operation.what}. ${historyOf(operation, events)}${disks}`);
   }
   return lines;

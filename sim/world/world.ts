@@ -76,6 +76,8 @@ export class World implements Subject {
   readonly trace: Trace = new Trace();
   /** The simulated TCP network. */
   readonly network: Network;
+  /** The calls of `run` that have not returned. */
+  #runs = 0;
   readonly #agenda: Agenda = new Agenda();
   readonly #prng: Prng;
   readonly #observers: Observers = observersOf();
@@ -196,7 +198,8 @@ export class World implements Subject {
     const until = (limits.until ?? Infinity) * MICROS_PER_MILLI;
     let left = limits.events ?? Infinity;
     const agenda = this.#agenda;
-    return withTripwires(() => {
+    this.#runs++;
+    const run = (): ReturnType<World["run"]> => {
       for (;;) {
         if (when !== undefined && isReached(when)) return "when";
         if (left-- <= 0) return "events";
@@ -207,7 +210,17 @@ export class World implements Subject {
         }
         if (!agenda.step()) return "quiet";
       }
-    });
+    };
+    try {
+      return withTripwires(run);
+    } finally {
+      this.#runs--;
+    }
+  }
+
+  /** @internal False between two calls of `run`. */
+  get isRunning(): boolean {
+    return this.#runs > 0;
   }
 
   /** @internal */

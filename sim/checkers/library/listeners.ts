@@ -28,6 +28,8 @@ interface Change {
   readonly acl: readonly Acl[];
 }
 
+type CoveredBy = (listener: Listener) => readonly Change[];
+
 export interface ListenerOptions extends Pick<Rules, "skipAcl"> {
   /** A restore changes the tree without events, so the check of a listener ends at the next one. */
   readonly restored?: readonly Restored[];
@@ -44,23 +46,25 @@ export function checkListeners(
   txns: readonly TxnEntry[],
   options: ListenerOptions,
 ): number {
-  const bounds = [-Infinity, ...(options.restored ?? []).map(({ zxid }) => zxid)];
+  const { restored = [] } = options;
+  const bounds = [-Infinity, ...restored.map(({ zxid }) => zxid)];
+  let byListener: CoveredBy | undefined;
+  const coveredBy: CoveredBy = (listener) => (byListener ??= byWatch(changesOf(txns, restored)))(listener);
   let checked = 0;
   for (const [i, from] of bounds.entries())
-    checked += checkBetween(logs, txns, from, bounds[i + 1] ?? Infinity, options);
+    checked += checkBetween(logs, coveredBy, from, bounds[i + 1] ?? Infinity, options);
   return checked;
 }
 
 /** Checks the listeners that were set from the zxid `from` on, and before the restore at `restoredAt`. */
 function checkBetween(
   logs: readonly CallerLog[],
-  txns: readonly TxnEntry[],
+  coveredBy: CoveredBy,
   from: number,
   restoredAt: number,
   options: ListenerOptions,
 ): number {
-  const { restored = [], report } = options;
-  let coveredBy: ((listener: Listener) => readonly Change[]) | undefined;
+  const { report } = options;
   let checked = 0;
   for (const { client, observations: all } of logs) {
     const isBefore = (one: Observation): boolean => one.kind === "result" && one.zxid < restoredAt;
@@ -70,19 +74,13 @@ function checkBetween(
     for (const [i, one] of observations.entries()) {
       if (one.kind !== "set" || one.listener.since < from) continue;
       checked++;
-      coveredBy ??= byWatch(
-        changesOf(
-          txns.filter(({ header }) => header.zxid < restoredAt),
-          restored,
-        ),
-      );
       const wasSuppressed = ({ zxid, path, acl }: Change): boolean =>
         observations.slice(0, i).some((earlier) => {
           const other = earlier.kind === "set" ? earlier.listener : undefined;
           if (other === undefined || isPersistent(other) || other.path !== path || other.since >= zxid) return false;
           return !mayDo(acl, Perms.READ, other.users, options);
         });
-      checkListener(one.listener, index, coveredBy(one.listener), wasSuppressed, {
+      checkListener(one.listener, index, upTo(coveredBy(one.listener), restoredAt - 1), wasSuppressed, {
         ...options,
         report: (invariant, what, at) =>
           report(invariant, finding`${{ host: client }}'s ${mentionWatch(one.listener)} ${what}`, at),
@@ -107,7 +105,7 @@ function checkOrder(client: string, observations: readonly Observation[], report
   }
 }
 
-function byWatch(changes: readonly Change[]): (listener: Listener) => readonly Change[] {
+function byWatch(changes: readonly Change[]): CoveredBy {
   const [at, atOrBelow] = [new Groups<string, Change>(), new Groups<string, Change>()];
   for (const change of changes) {
     at.add(change.path, change);

@@ -69,7 +69,12 @@ export class ProcedureRun {
   constructor(scenario: Scenario, options: RunOptions) {
     const { listeners = [], attach } = options;
     const { clones = [] } = scenario.procedure!;
-    this.verdict = new Verdict({ ...scenario, now: () => this.world.now, stopChecks: () => this.checks.stop() });
+    this.verdict = new Verdict({
+      ...scenario,
+      now: () => this.world.now,
+      isRunning: () => this.world.isRunning,
+      stopChecks: () => this.checks.stop(),
+    });
     const report = (this.report = this.verdict.report);
     this.scenario = scenario;
     this.#listeners = listeners.map((listener) => withHostNumbers(observerOf(listener), clones));

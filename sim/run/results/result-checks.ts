@@ -1,14 +1,14 @@
 /**
  * Decides when the clients' results are checked. A loss of data can replace the history, and waives the check at the end
- * of the run. So the results so far are also checked at the first loss, and when their own waiver begins. No waiver
- * excuses what those checks find.
+ * of the run. So the results so far are also checked whenever a new kind of waiver begins, and at the first accepted loss.
+ * No later waiver excuses what those checks find.
  */
 import type { ServerMark } from "../../../core/actor.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 import type { Micros } from "../../base/time.ts";
 import { mustHold } from "../../checkers/waivers/exceptions.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
-import type { Waivers } from "../../faults/waivers.ts";
+import type { Waiver, Waivers } from "../../faults/waivers.ts";
 import { isWaived } from "../../faults/waivers.ts";
 import type { Verdict } from "../verdict.ts";
 import type { CheckedResults, Committed, Workload } from "./check-results.ts";
@@ -27,22 +27,21 @@ interface Setup {
   readonly committed: () => Committed | undefined;
 }
 
-/** `damaged`: data may be lost, but the results must still be right. `over`: no further early check follows. */
-type Phase = "intact" | "damaged" | "over";
-
 export class ResultChecks implements Observer {
   /** The counts of the latest check, which has repeated the earlier ones. */
   premises: ReadonlyMap<string, number> = new Map();
   /** What the checks have left out. */
   readonly unchecked: string[] = [];
   readonly #setup: Setup;
-  #phase: Phase;
+  /** The waivers at the last early check. Undefined if no further one follows. */
+  #before: Waivers | undefined;
+  #hasAcceptedLoss = false;
   /** The first violation of an early check. It waits for the end, so that it changes no trace. */
   #found: Parameters<ReportViolation> | undefined;
 
   constructor(setup: Setup) {
     this.#setup = setup;
-    this.#phase = setup.hasBudget ? "over" : "intact";
+    this.#before = setup.hasBudget ? undefined : { givesUp: [] };
   }
 
   /** False once a waiver covers the clients' results. */
@@ -52,15 +51,17 @@ export class ResultChecks implements Observer {
 
   /** Call it whenever a waiver may have begun. */
   noteWaivers(): void {
-    if (this.#phase === "over") return;
-    const { givesUp } = this.#setup.waivers;
-    // Of the invariants about results, a gap in a history waives only E1.
-    if (!mustHold({ givesUp }, "C7") || !mustHold({ givesUp }, "E1")) this.#checkEarly("over");
-    else if (this.#phase === "intact" && isWaived({ givesUp }, "memory")) this.#checkEarly("damaged");
+    const before = this.#before;
+    if (before === undefined) return;
+    // The waiver `uptime` suspends no invariant.
+    const isNew = ({ what }: Waiver): boolean => what !== "uptime" && !isWaived(before, what);
+    if (this.#setup.waivers.givesUp.some(isNew)) this.#checkEarly(before);
   }
 
   onMark(_host: string, mark: ServerMark): void {
-    if (mark === "lossAccepted" && this.#phase === "intact") this.#checkEarly("damaged");
+    if (mark !== "lossAccepted" || this.#hasAcceptedLoss) return;
+    this.#hasAcceptedLoss = true;
+    if (this.#before !== undefined) this.#checkEarly(this.#before);
   }
 
   /** The check at the end of the run. */
@@ -69,7 +70,7 @@ export class ResultChecks implements Observer {
     const checked = checkResults(workload, committed, this.#setup.verdict.report);
     this.premises = checked.premises;
     if (checked.hasRestore && workload.history.callers.length > 0)
-      this.unchecked.push("what the library's listeners get after a restore, if they were set before it");
+      this.unchecked.push(UNCHECKED_RESULTS.ofOldListeners);
     return checked;
   }
 
@@ -77,17 +78,17 @@ export class ResultChecks implements Observer {
   conclude(): void {
     const { verdict } = this.#setup;
     const found = this.#found;
-    this.#phase = "over";
+    this.#before = undefined;
     if (found !== undefined) verdict.checkUnlessFailed(() => verdict.reportUnexcused(...found));
     if (!this.mustHold) this.unchecked.push(this.#whyWaived());
   }
 
-  #checkEarly(next: Phase): void {
-    this.#phase = next;
+  #checkEarly(before: Waivers): void {
+    this.#before = this.mustHold ? { givesUp: this.#setup.waivers.givesUp } : undefined;
     const committed = this.#setup.committed();
     if (committed === undefined) return;
     const keepFirst: ReportViolation = (invariant, found, when = this.#setup.now()) => {
-      this.#found ??= [invariant, found, when];
+      if (mustHold(before, invariant)) this.#found ??= [invariant, found, when];
     };
     this.premises = checkResults(this.#setup.workload(), committed, keepFirst).premises;
   }

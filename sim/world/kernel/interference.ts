@@ -5,8 +5,10 @@ export type InterferenceKind =
   | "slow event" | "late close" | "late dial" | "late disk"
   | "slow disk" | "disk fault" | "disk full" | "disk replaced" | "corrupted";
 
-/** Counts each time that a fault changes what the world does. Only the account of a run reads the counts. */
+/** Counts each time that a fault changes what the world does. No server or client reads the counts. */
 export class Interference {
+  /** Called for each, before a host sees it. It must only read. */
+  onNoted: ((kind: InterferenceKind, subject: string) => void) | undefined;
   readonly #counts = new Map<InterferenceKind, Map<string, number>>();
 
   /** `subject`: a host or a link (`from>to`), and after a space any further detail. */
@@ -14,6 +16,7 @@ export class Interference {
     let counts = this.#counts.get(kind);
     if (counts === undefined) this.#counts.set(kind, (counts = new Map()));
     counts.set(subject, (counts.get(subject) ?? 0) + 1);
+    this.onNoted?.(kind, subject);
   }
 
   /** Returns a function that says whether there has been such an interference since this call. */

@@ -95,11 +95,11 @@ test("on an open connection, a part of a request explains renewals for two sessi
   let now = 0;
   const partial = new PartialRequest(decoder, serverEnd, () => now);
   decoder.sent(new Uint8Array(2));
-  expect(partial.mayHaveRenewed(now, 100)).toBe(true);
+  expect(partial.renewsUntil(100) >= now).toBe(true);
   now = 200_000;
-  expect(partial.mayHaveRenewed(now, 100)).toBe(true);
+  expect(partial.renewsUntil(100) >= now).toBe(true);
   now++;
-  expect(partial.mayHaveRenewed(now, 100)).toBe(false);
+  expect(partial.renewsUntil(100) >= now).toBe(false);
   serverEnd.received++;
-  expect(partial.mayHaveRenewed(now, 100)).toBe(true);
+  expect(partial.renewsUntil(100) >= now).toBe(true);
 });

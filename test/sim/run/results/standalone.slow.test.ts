@@ -7,6 +7,7 @@ import { SessionTracker } from "../../../../core/session/tracker.ts";
 import { NO_LISTENER } from "../../../../core/tree/data-tree.ts";
 import { crashAt, faultAt } from "../../../../sim/faults/records.ts";
 import { runScenario, scenario } from "../../../../sim/index.ts";
+import { UNCHECKED_RESULTS } from "../../../../sim/run/results/unchecked.ts";
 import { around, violationWith } from "../../../support/planted-bugs.ts";
 
 const standalone = (steps, more = {}) =>
@@ -58,6 +59,15 @@ test("an empty container must be removed before the last restart, but not while 
   ];
   const config = { containerCheckInterval: 100 };
   expect(violationOf("reaper-rests", standalone(steps, { config }))?.what).toMatch(/^container \/c .* was not removed/);
+  const unused = faultAt(100, {
+    kind: "diskError",
+    host: "server1",
+    verb: "remove",
+    name: "none",
+    error: "io",
+    times: 1,
+  });
+  expect(violationOf("reaper-rests", standalone(steps, { config, faults: [unused] }))?.invariant).toBe("data model");
   const faults = [faultAt(410, { kind: "diskFull", host: "server1", room: 0, lasts: 5000 })];
   expect(runScenario(standalone(steps, { config: { ...config, preAllocSize: 0 }, faults })).violation).toBeUndefined();
 });
@@ -106,6 +116,6 @@ test("a server that refuses its files has its earlier results checked, and the r
   const given = standalone(steps, {
     faults: [faultAt(500, { kind: "loseFiles", host: "server1", files: "logs", down: 10 })],
   });
-  expect(runScenario(given).uncheckedSteps).toEqual([expect.stringContaining("final state")]);
+  expect(runScenario(given).uncheckedSteps).toEqual([UNCHECKED_RESULTS.ofRefusingServer]);
   expect(violationOf("version-not-checked", given)?.invariant).toBe("data model");
 });

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { clientAt } from "../../../../scenarios/client-at.ts";
 import { drawScenario } from "../../../../sim/explore/draw-scenario.ts";
-import { faultAt } from "../../../../sim/faults/records.ts";
+import { crashAt, faultAt } from "../../../../sim/faults/records.ts";
 import { losesDurableData } from "../../../../sim/faults/waivers.ts";
 import { runScenario, scenario } from "../../../../sim/index.ts";
 import { EnsembleRun } from "../../../../sim/run/ensemble-run.ts";
@@ -57,6 +57,54 @@ test.each([{ standalone: true, voters: 1 }, {}])(
     expect([violation, uncheckedResultsIn(uncheckedSteps)]).toEqual([undefined, UNCHECKED_RESULTS.throughout]);
   },
 );
+
+test("a gap in an observer's history does not end the checks before a later loss", () => {
+  const faults = [
+    faultAt(300, { kind: "misdirect", host: "server4", name: "/log.", to: 0 }),
+    crashAt(500, "server4", { down: 5000 }),
+    loseDisk(2000, "server1"),
+    loseDisk(2000, "server2"),
+    loseDisk(2000, "server3"),
+  ];
+  const clients = [clientAt("server3", [{ at: 350, op: "create", path: "/first" }, ...wrongWriteAt(1500)])];
+  const given = scenario({ observers: 1, clients, faults, calmAt: 2500, phases: [] });
+  const report = runScenario(given);
+  expect([report.violation, waiversOf(report)]).toEqual([
+    undefined,
+    expect.arrayContaining(["agreement", "durability"]),
+  ]);
+  expect(runScenario(given, { mutants }).violation?.invariant).toBe("data model");
+});
+
+test.each([{ standalone: true, voters: 1 }, { voters: 1 }])(
+  "a failed fsync waives no result until power fails: %j",
+  (kind) => {
+    const failed = faultAt(100, {
+      kind: "diskError",
+      host: "server1",
+      verb: "sync",
+      name: "log",
+      error: "io",
+      times: 1,
+    });
+    const clients = [{ steps: [{ at: 200, op: "create", path: "/first" }, ...wrongWriteAt(2000)] }];
+    const given = (...more) => scenario({ ...kind, clients, faults: [failed, ...more], calmAt: 3000, phases: [] });
+    const powerLoss = crashAt(2500, "server1", { power: "nothing", down: 10 });
+    expect(waiversOf(runScenario(given()))).toEqual(["uptime", "memory"]);
+    expect(waiversOf(runScenario(given(powerLoss)))).toContain("durability");
+    for (const one of [given(), given(powerLoss)]) {
+      expect(runScenario(one).violation).toBeUndefined();
+      expect(runScenario(one, { mutants }).violation?.invariant).toBe("data model");
+    }
+  },
+);
+
+test("a garble waives nothing until it changes a byte", () => {
+  const faults = [faultAt(100, { kind: "garble", from: "client1", to: "client2", at: 0 })];
+  const given = scenario({ clients: [{ steps: wrongWriteAt(300) }, {}], faults, calmAt: 500, phases: [] });
+  expect(waiversOf(runScenario(given))).toEqual([]);
+  expect(runScenario(given, { mutants }).violation?.invariant).toBe("data model");
+});
 
 test("generated scenarios with reconfigEnabled lose data", () => {
   const drawn = Array.from({ length: 20 }, (_, seed) =>
