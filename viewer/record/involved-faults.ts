@@ -47,14 +47,24 @@ function dependenciesOf(
   { subjects, named }: Scope,
 ): (host: string, time: number) => boolean {
   const hosts = new Set([...named, ...past.flatMap(({ cause, lane }) => (cause === "step" ? lane : []))]);
-  if (subjects.server === undefined) {
-    // What a client or a quorum sees depends on every server, and on the ephemeral nodes of other clients.
-    const expired = past.flatMap((item) => factOf(item, "expiry")?.client ?? []);
-    return (host) => hosts.has(host) || servers.includes(host) || expired.includes(host);
-  }
   const terms = past.filter(({ kind, tone }) => kind === "role" && tone === "leader");
+  if (subjects.server === undefined) {
+    // What a client sees depends on its servers, on their leaders, and on the ephemeral nodes of other clients.
+    const clients = named.filter((host) => !servers.includes(host));
+    const sent = past.filter(({ lane, to }) => to !== undefined && clients.includes(lane));
+    const expired = past.flatMap((item) => factOf(item, "expiry")?.client ?? []);
+    // What a quorum does depends on every server.
+    const always = new Set([...hosts, ...expired, ...(sent.length > 0 ? terms.map(({ lane }) => lane) : servers)]);
+    return (host, time) => always.has(host) || clients.some((client) => isUsedFrom(time, client, host, sent));
+  }
   // The exit of a leader makes every other server change its role.
   const endsTerm = (host: string, time: number): boolean =>
     terms.some(({ lane, end }) => lane === host && end === time);
   return (host, time) => hosts.has(host) || endsTerm(host, time);
+}
+
+/** Whether the client was at this server at that time, or came to it later. */
+function isUsedFrom(time: number, client: string, server: string, sent: readonly Item[]): boolean {
+  const own = sent.filter(({ lane }) => lane === client);
+  return own.findLast(({ at }) => at < time)?.to === server || own.some(({ at, to }) => at >= time && to === server);
 }

@@ -68,8 +68,9 @@ export class Probe implements Observer {
     return this.#world.now;
   }
 
-  /** The hosts and links on which the fault has had an effect. */
+  /** The hosts and links on which the fault has had an effect. An ignored fsync has none until power fails. */
   affectedBy({ at, fault }: FaultEvent): readonly string[] | undefined {
+    if (fault.kind === "lyingSync" && !this.#world.host(fault.host).disk.lostSyncedData) return [];
     return this.#world.faultLog.strikes.find((one) => one.at === at && one.fault === fault)?.effect?.();
   }
 

@@ -4,7 +4,7 @@ import { PeerActor } from "../../../core/server/peer/peer.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
-import { faultAt } from "../../../sim/faults/records.ts";
+import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 import { scenario } from "../../../sim/index.ts";
 import { STEADY_CLOCK } from "../../../sim/world/host/clock.ts";
 import { layOut } from "../../../viewer/page/layout.ts";
@@ -76,6 +76,37 @@ test.each([
   const { items, violation } = withWrongReport([faultAt(250, fault)]);
   expect(violation.invariant).toBe("Z1");
   expect(items.some(({ kind, cause }) => kind === "fault" && cause === "step")).toBe(isCause);
+});
+
+test("faults on servers that neither lead nor serve the client are no causes of its wrong reply", () => {
+  const faults = [
+    { kind: "drift", host: "server4", permille: 1, lasts: 1000 },
+    { kind: "slowDisk", host: "server1", by: 1, lasts: 1000 },
+    { kind: "lyingSync", host: "server3", lasts: 1000 },
+    { kind: "slowDisk", host: "server3", by: 1, lasts: 1000 },
+  ].map((fault) => faultAt(250, fault));
+  const clients = [clientAt("server3", [{ at: 400, op: "setData", path: "/", version: 7 }])];
+  const given = scenario({ observers: 1, clients, faults, phases: [], calmAt: 600 });
+  expect(textsOf(recordingOf(given, "version-not-checked"))).toEqual([
+    expect.stringMatching(/^server3's disk operations take/),
+    expect.stringMatching(/^client1 sets \//),
+  ]);
+});
+
+test("an audit or a final check has no last event, and keeps the fault that led to it", () => {
+  const standalone = { standalone: true, voters: 1, calmAt: 2500 };
+  const faults = [crashAt(600, "client1", { down: 100 })];
+  const abandoned = scenario({ ...standalone, clients: [{ sessionTimeout: 500 }], faults });
+  expect(textsOf(recordingOf(abandoned, "expired-not-closed"))).toEqual([expect.stringMatching(/^client1 is killed/)]);
+  const steps = [
+    { at: 400, op: "create", path: "/c", mode: "container" },
+    { at: 400, op: "create", path: "/c/x" },
+    { at: 400, op: "delete", path: "/c/x" },
+  ];
+  const emptied = scenario({ ...standalone, config: { containerCheckInterval: 100 }, clients: [{ steps }] });
+  const recording = recordingOf(emptied, "reaper-rests");
+  expect(recording.violation.invariant).toBe("data model");
+  expect(textsOf(recording).join()).not.toContain("asked to stop");
 });
 
 test("the causes of an unmet step end with that step, and have no server that the operator has restarted", () => {
