@@ -15,6 +15,7 @@ import { checkListeners } from "../../checkers/library/listeners.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Admin, RestoreCall } from "../../workload/admin.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
+import type { Observation } from "../../workload/library/caller-log.ts";
 
 /** The requests of a run. */
 export interface Workload {
@@ -37,7 +38,8 @@ export interface Committed {
 }
 
 export interface CheckedResults extends Checked {
-  readonly hasRestore: boolean;
+  /** A listener was set before a restore, so its check has ended there. */
+  readonly hasOldListener: boolean;
 }
 
 /** It only reads, so it can be called at any time. A request without a reply so far may or may not have taken effect. */
@@ -53,7 +55,10 @@ export function checkResults(workload: Workload, committed: Committed, report: R
     .set("C8", checkTimeliness(history.calls, chain, terms.committed, staleness, report))
     .set("end of a silent session", checkExpiry(txns, history, terms, health, scenario, report));
   checkSessionMoves(txns, history, terms, report);
-  return { model: checked.model, premises, hasRestore: restored.length > 0 };
+  const lastRestore = restored.at(-1)?.zxid ?? -Infinity;
+  const isOld = (one: Observation): boolean => one.kind === "set" && one.listener.since < lastRestore;
+  const hasOldListener = history.callers.some(({ observations }) => observations.some(isOld));
+  return { model: checked.model, premises, hasOldListener };
 }
 
 /** The close of a local session has no txn. */

@@ -66,11 +66,9 @@ export class ResultChecks implements Observer {
 
   /** The check at the end of the run. */
   checkAll(committed: Committed): CheckedResults {
-    const workload = this.#setup.workload();
-    const checked = checkResults(workload, committed, this.#setup.verdict.report);
+    const checked = checkResults(this.#setup.workload(), committed, this.#setup.verdict.report);
     this.premises = checked.premises;
-    if (checked.hasRestore && workload.history.callers.length > 0)
-      this.unchecked.push(UNCHECKED_RESULTS.ofOldListeners);
+    if (checked.hasOldListener) this.unchecked.push(UNCHECKED_RESULTS.ofOldListeners);
     return checked;
   }
 

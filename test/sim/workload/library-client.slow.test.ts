@@ -83,6 +83,12 @@ test.each<[string, Act, Act[]]>([
   expect(runScenario(scenario({ ...given, clients })).violation).toBeUndefined();
 });
 
+test("a report says that listeners were left unchecked only if one was set before a restore", () => {
+  expect(runScenario(missesChangeAfterRestore(STANDALONE)).uncheckedSteps).toBeUndefined();
+  const given = plan(at(200, { op: "create", path }, persistentWatch), at(300, { op: "restore" }), STANDALONE);
+  expect(runScenario(given).uncheckedSteps).toEqual([expect.stringContaining("listeners")]);
+});
+
 test("W2: the reply to a ping shows that a library client has missed an event", () => {
   const steps = at(300, { op: "create", path }, persistentWatch);
   const given = plan(steps, at(400, { op: "setData", path }, { op: "setData", path }), { calmAt: 2000 });
