@@ -153,7 +153,7 @@ const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["--seeds 5 --minutes 1", "option '-m, --minutes <m>' cannot be used with option '-n, --seeds <n>'"],
   ["--seeds 2 --shard 3/4", "vivarium: shard 3/4 has no seed with --seeds 2"],
   ["--minutes 0.00000000001", "vivarium: no seed has run: --minutes is too short"],
-  ["--standalone --only partition,rot --seeds 1", "vivarium: --only: a standalone server gets no fault of these kinds"],
+  ["--standalone --only twin --seeds 1", "vivarium: --only: a standalone server gets no fault of these kinds"],
   ["--minutes soon", "Write a number of minutes above 0, or such a time with a unit"],
   ["--servers 7..3", "Write a number from 1 to 9, or a range such as 3..7."],
   ["--only crash,flood", 'Unknown fault kind "flood"; there are crash, '],
