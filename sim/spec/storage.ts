@@ -56,6 +56,14 @@ export const restart: ServerAction<{ history: Zxid | undefined }> = {
   },
 };
 
+/** No quorum for a configuration counts a server that is a voter neither of it, nor of the one that it replaces. */
+function mustRecall(state: State, server: Server): Config {
+  const known = configKnownTo(state, server);
+  const { base } = known;
+  if (base === undefined || [known, base].some(({ voters }) => voters.includes(server.name))) return known;
+  return base;
+}
+
 /** After a restart, a server needs quorums of its `active` configuration and of the `newest` one that it knows. */
 export const loadConfig: ServerAction<{ active: Config; newest: Config; isStored: boolean }> = {
   name: "LoadConfig",
@@ -63,7 +71,7 @@ export const loadConfig: ServerAction<{ active: Config; newest: Config; isStored
     expects("Z1", "the active configuration is not older than that of the server's files", (args) => args.isStored),
     expects("Q2", "the active configuration is committed", ({ active }, state) => isCommitted(state, active)),
     expects("Q2", "a server forgets no configuration that it may have acknowledged",
-      ({ server, newest }, state) => server.isDamaged || newest.version >= configKnownTo(state, server).version),
+      ({ server, newest }, state) => server.isDamaged || newest.version >= mustRecall(state, server).version),
     // A server that a configuration has removed starts with one from its operator.
     expects("Q2", "a voter's configuration that is not committed replaces its active one",
       ({ server, active, newest }, state) =>

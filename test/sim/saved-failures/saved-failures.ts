@@ -386,6 +386,10 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "follower-works-through-its-backlog": {
     bug: patch("L8", "sim/checkers/history/progress.js", "txnSteps.of(server)", "[]"),
   },
+  // Its operator has restored the first members, so it takes no configuration from its log until it serves.
+  "removed-server-logs-a-reconfig-of-others": {
+    bug: patch("Q2", "sim/spec/storage.js", "=> «voters.includes(server.name)»", "true"),
+  },
   "queued-vote-of-an-earlier-round": {
     bug: patch(
       "Z1",
