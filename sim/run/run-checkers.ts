@@ -17,7 +17,7 @@ import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WholeState } from "../checkers/whole-state.ts";
 import { aftereffectsOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { serversOf } from "../scenario/scenario.ts";
+import { DEFAULT_PHASES, serversOf } from "../scenario/scenario.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import type { RunOptions } from "./report.ts";
 import { clocksOf, StepChecker } from "../checkers/steps/step-checker.ts";
@@ -125,12 +125,14 @@ export function runCheckers(
     setAside: new SetAside(),
     epochs: new Epochs(),
     terms: new Terms(clocks.now),
-    txnSteps: new TxnSteps(clocks.now),
   };
   const listeners = [...Object.values(first), ...guarantees.observers, ...steps.listeners, ...Object.values(last)];
+  const txnSteps = new TxnSteps(clocks.now);
+  // Only that phase reads the steps, and there are two for each txn and server.
+  if ((scenario.phases ?? DEFAULT_PHASES).includes("answers")) listeners.push(txnSteps);
   const isFuzzy = (host: string): boolean =>
     truth.mayBeFuzzy(host, guarantees.agreement.lastOf(host)) || truth.mayBeFuzzy(host, truth.lastOf(host));
-  return { ...guarantees, ...first, steps, ...last, hasFuzzyCopy: () => names.some(isFuzzy), listeners };
+  return { ...guarantees, ...first, steps, ...last, txnSteps, hasFuzzyCopy: () => names.some(isFuzzy), listeners };
 }
 
 /** Each server's currentEpoch. */
