@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { whole } from "../cli/options/integer.ts";
 import { packZxid } from "../core/base/zxid.ts";
-import { encodeLog } from "../core/storage/txn-log.ts";
+import { encodeLog } from "../core/storage/log/txn-log.ts";
 import { Ensemble, type Member } from "../test/interop/support/ensemble.ts";
 import { ROOT } from "../test/support/project.ts";
 import { script } from "../test/support/script.ts";

@@ -5,7 +5,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { INITIALIZE } from "../core/storage/initialize-marker.ts";
+import { INITIALIZE } from "../core/storage/member/initialize-marker.ts";
 import type { Millis } from "../core/actor.ts";
 import { ExitCode } from "../net/system/start-error.ts";
 import { waiversFor } from "../sim/scenario/bounds.ts";

@@ -56,6 +56,15 @@ const CORE_ROWS: readonly (readonly string[])[] = [
   ["zab"],
   ["server"],
 ];
+/** The same for core/storage, types included. */
+const STORAGE_ROWS: readonly (readonly string[])[] = [
+  ["disk"],
+  ["snapshot"],
+  ["member"],
+  ["log"],
+  ["rewrite"],
+  ["startup", "lost-files", "past"],
+];
 /** The same for sim, types included. A subfolder that is not listed belongs to its parent. */
 const SIM_ROWS: readonly (readonly string[])[] = [
   ["base", "spec"],
@@ -142,6 +151,7 @@ test("the folders of core import only lower layers", () => {
 });
 
 test.each([
+  ["core/storage", STORAGE_ROWS, []],
   ["recipes", RECIPE_ROWS, ["index"]],
   ["sim", SIM_ROWS, ["index"]],
   ["testing", TESTING_ROWS, ["index", "register", "fast-check"]],
@@ -222,7 +232,8 @@ test("every folder of tests mirrors a folder of the source, or is one of the sui
   const strays = [...folders].filter((folder) => {
     const [top, ...below] = folder.split("/");
     if (top !== "test" || below.length === 0 || SUITES.includes(below[0]!)) return false;
-    return !below.some((name) => DATA.includes(name)) && !folders.has(below.join("/"));
+    const isMirror = FILES.some((file) => file.startsWith(`${below.join("/")}/`));
+    return !below.some((name) => DATA.includes(name)) && !isMirror;
   });
   expect(strays).toEqual([]);
 });

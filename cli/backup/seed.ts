@@ -2,7 +2,7 @@
 import { cite } from "../../core/base/manual.ts";
 import { EPOCH_MAX, epochOf } from "../../core/base/zxid.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
-import { BACKUP_EPOCH_MAX } from "../../core/storage/epochs.ts";
+import { BACKUP_EPOCH_MAX } from "../../core/storage/member/epochs.ts";
 import type { Backup } from "../../net/backup/file.ts";
 import { filesIn, readBackupDirectory } from "../../net/backup/file.ts";
 import { occupiedDirectories, seed, volumesOf } from "../../net/backup/seed.ts";

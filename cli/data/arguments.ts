@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
-import { StorageError } from "../../core/storage/disk-runner.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { configFromSettings, readConfigFile } from "../../net/config/file.ts";
 import { hasEpochs, historyOf } from "../../net/data/dry-runs.ts";

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { Option } from "commander";
 import { QuorumConfig } from "../../core/quorum/config.ts";
 import { EMPTY_COPY, parseCopy } from "../../core/server/loss-request.ts";
-import { RETAINED_MIN } from "../../core/storage/purge.ts";
+import { RETAINED_MIN } from "../../core/storage/rewrite/purge.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { acceptLoss, previewLoss } from "./accept-loss.ts";
 import type { LogDirOption } from "./arguments.ts";

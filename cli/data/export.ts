@@ -13,7 +13,7 @@ import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import type { PastTree } from "../../core/storage/past/replay.ts";
 import { newestTree, treeAt, treeAtTime, treeBefore, unprovenTree } from "../../core/storage/past/tree-at.ts";
-import { pathsWithoutAcl } from "../../core/storage/missing-acls.ts";
+import { pathsWithoutAcl } from "../../core/storage/snapshot/missing-acls.ts";
 import { isSameAcl } from "../../core/tree/acl-cache.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";

@@ -1,10 +1,10 @@
 /** `vivarium data verify` and `print`. Both only read, and return whether everything is intact. */
 import fs from "node:fs";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import { CHECK_MOUNTS, startFailure } from "../../core/storage/damage.ts";
-import { StorageError } from "../../core/storage/disk-runner.ts";
-import type { LogFile } from "../../core/storage/files.ts";
-import { zxidIn } from "../../core/storage/txn-log-reader.ts";
+import { CHECK_MOUNTS, startFailure } from "../../core/storage/disk/damage.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
+import type { LogFile } from "../../core/storage/disk/files.ts";
+import { zxidIn } from "../../core/storage/log/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { checkSeedFinished } from "../../net/directories/data-directory.ts";
 import { unlessPurged } from "../../net/data/live-files.ts";

@@ -3,7 +3,7 @@ import path from "node:path";
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
-import { logsIn, snapshotsIn } from "../../core/storage/files.ts";
+import { logsIn, snapshotsIn } from "../../core/storage/disk/files.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import type { Kept } from "../../net/data/kept.ts";
 import { findKept } from "../../net/data/kept.ts";

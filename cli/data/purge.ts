@@ -1,6 +1,6 @@
 /** `vivarium data purge` (Java: zkCleanup.sh, PurgeTxnLog). It takes no lock: the server may be running. */
-import { StorageError } from "../../core/storage/disk-runner.ts";
-import { purge } from "../../core/storage/purge.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
+import { purge } from "../../core/storage/rewrite/purge.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";

@@ -7,9 +7,9 @@ import { Reader } from "../../core/jute/reader.ts";
 import { opName } from "../../core/protocol/op-codes.ts";
 import type { Txn } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
-import type { FoundEntry } from "../../core/storage/log-scan.ts";
-import type { LoadedSnapshot } from "../../core/storage/snapshot-loading.ts";
-import { zxidIn } from "../../core/storage/txn-log-reader.ts";
+import type { FoundEntry } from "../../core/storage/log/log-scan.ts";
+import type { LoadedSnapshot } from "../../core/storage/snapshot/snapshot-loading.ts";
+import { zxidIn } from "../../core/storage/log/txn-log-reader.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { PreorderCursor } from "../../core/tree/preorder-cursor.ts";
 

@@ -1,12 +1,12 @@
 /** `vivarium data repair`: repairs a stopped server's files. Lists the lost writes, asks, and keeps the originals. */
-import { DamageError, GapInMarksOnly } from "../../core/storage/damage.ts";
-import { StorageError } from "../../core/storage/disk-runner.ts";
-import { REWRITE_NOTE } from "../../core/storage/files.ts";
-import { REPAIR_REQUESTED, UnfinishedRepair } from "../../core/storage/repair-files.ts";
-import { letVote, salvage } from "../../core/storage/salvage.ts";
-import { timeForAside } from "../../core/storage/set-aside.ts";
-import { writeSmallFile } from "../../core/storage/small-file.ts";
-import { zxidIn } from "../../core/storage/txn-log-reader.ts";
+import { DamageError, GapInMarksOnly } from "../../core/storage/disk/damage.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
+import { REWRITE_NOTE } from "../../core/storage/disk/files.ts";
+import { REPAIR_REQUESTED, UnfinishedRepair } from "../../core/storage/rewrite/repair-files.ts";
+import { letVote, salvage } from "../../core/storage/startup/salvage.ts";
+import { timeForAside } from "../../core/storage/rewrite/set-aside.ts";
+import { writeSmallFile } from "../../core/storage/disk/small-file.ts";
+import { zxidIn } from "../../core/storage/log/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readLog } from "../../net/data/read-files.ts";
 import { pathOf, startConfig } from "../../net/data/read-only-host.ts";

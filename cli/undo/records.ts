@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { GZIP_MAGIC } from "../../core/storage/formats.ts";
+import { GZIP_MAGIC } from "../../core/storage/disk/formats.ts";
 import { readLines } from "../shell/script.ts";
 import { CommandError } from "../shell/types.ts";
 import { LINE_LENGTH_MAX, MORE_MEMORY } from "./memory.ts";

@@ -10,7 +10,7 @@ import { Deque } from "../base/deque.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
-import type { TxnLog } from "../storage/txn-log.ts";
+import type { TxnLog } from "../storage/log/txn-log.ts";
 import type { TxnSink } from "./prepare.ts";
 import type { Request } from "./request.ts";
 import type { ServerState } from "./state.ts";

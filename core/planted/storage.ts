@@ -6,8 +6,8 @@ import type { ServerConfig } from "../config.ts";
 import type { Bugs } from "../mutants.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { Txn } from "../protocol/txns.ts";
-import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
-import { snapshotFileName } from "../storage/files.ts";
+import type { DiskIo, DiskJob } from "../storage/disk/disk-runner.ts";
+import { snapshotFileName } from "../storage/disk/files.ts";
 
 /** Returns the txn that is applied in place of the logged one. */
 export type TxnRewrite = (txn: Txn) => Txn;

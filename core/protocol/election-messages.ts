@@ -114,7 +114,7 @@ export interface MissingLogs {
   readonly areAwaited: boolean;
 }
 
-/** The identity of the sender's ensemble (storage/identity.ts), and what depends on it. */
+/** The identity of the sender's ensemble (storage/member/identity.ts), and what depends on it. */
 export interface EnsembleReport {
   readonly id: number;
   readonly beganEmpty: boolean;

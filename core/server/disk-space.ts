@@ -5,8 +5,8 @@
 import type { Context, FileName, Millis } from "../actor.ts";
 import type { Limits } from "../limits.ts";
 import type { ServerStats } from "../pipeline/stats.ts";
-import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
-import type { TxnLog } from "../storage/txn-log.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
+import type { TxnLog } from "../storage/log/txn-log.ts";
 import type { Audit } from "../verify.ts";
 
 /** Recovery, purge and Apache's tools ignore this name. */

@@ -13,18 +13,18 @@ import type { Context, FileName, Millis } from "../actor.ts";
 import { DISK_RETRY_INTERVAL } from "../limits.ts";
 import type { MemberReport } from "../protocol/election-messages.ts";
 import type { QuorumView } from "../quorum/view.ts";
-import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
-import { attempt, StorageError } from "../storage/disk-runner.ts";
-import { storedCurrentEpoch } from "../storage/epochs.ts";
-import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
-import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/small-file.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
+import { attempt, StorageError } from "../storage/disk/disk-runner.ts";
+import { storedCurrentEpoch } from "../storage/member/epochs.ts";
+import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/disk/files.ts";
+import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/disk/small-file.ts";
 import { logRefusal } from "../base/invalid.ts";
 
 export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMembers");
 
 /**
  * Clears the set when a standalone server runs in a former member's directory: an ensemble grown from it is new.
- * storage/completeness.ts recognizes such a directory by this file's length of one byte.
+ * storage/startup/completeness.ts recognizes such a directory by this file's length of one byte.
  */
 export function* forgetMembers(io: DiskIo): DiskJob {
   if ((yield* storedCurrentEpoch(io)) > 0) yield* attempt(writeSmallFile(io, JOINED_MEMBERS, "\n"));

@@ -9,9 +9,9 @@ import type { FileName, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { formatZxid, parseZxidHex, ZXID_ZERO } from "../base/zxid.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
-import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
-import { DATA_ROOT } from "../storage/listing.ts";
-import { readSmallFile, replaceFile, smallFileText } from "../storage/small-file.ts";
+import type { DiskIo, DiskJob } from "../storage/disk/disk-runner.ts";
+import { DATA_ROOT } from "../storage/disk/listing.ts";
+import { readSmallFile, replaceFile, smallFileText } from "../storage/disk/small-file.ts";
 
 export const ACCEPT_LOSS_REQUEST: FileName = "data/accept-loss" as FileName;
 export const ACCEPT_LOSS_ANSWER: FileName = "data/accept-loss.answer" as FileName;

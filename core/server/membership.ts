@@ -13,7 +13,7 @@ import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import type { Bugs } from "../mutants.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import { QuorumView } from "../quorum/view.ts";
-import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { roleAfterReconfig } from "../zab/reconfig.ts";
 import type { Role } from "../zab/role.ts";

@@ -19,10 +19,10 @@ import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import { usableAddresses } from "../election/addresses.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import { QuorumConfig } from "../quorum/config.ts";
-import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
-import { attempt } from "../storage/disk-runner.ts";
-import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
-import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/small-file.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
+import { attempt } from "../storage/disk/disk-runner.ts";
+import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/disk/files.ts";
+import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/disk/small-file.ts";
 import { logRefusal } from "../base/invalid.ts";
 
 const OWN_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "ownMembers");

@@ -3,7 +3,7 @@
  * fail. These rows only describe, and decide nothing. The first that applies is the reason, and the last always applies.
  */
 import { cite, linkTo } from "../base/manual.ts";
-import type { StorageError } from "../storage/disk-runner.ts";
+import type { StorageError } from "../storage/disk/disk-runner.ts";
 import type { Role } from "../zab/role.ts";
 import type { Phase } from "./peer/phase.ts";
 import type { Waiting } from "./data-loss/wait-messages.ts";

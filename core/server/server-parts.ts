@@ -14,7 +14,7 @@ import type { InFlight, Request } from "../pipeline/request.ts";
 import { ServerStats } from "../pipeline/stats.ts";
 import { plantedReplies } from "../planted/server-clients.ts";
 import { OpCode } from "../protocol/op-codes.ts";
-import { DiskRunner } from "../storage/disk-runner.ts";
+import { DiskRunner } from "../storage/disk/disk-runner.ts";
 import type { PortServer } from "./clients/port.ts";
 import { ClientPort } from "./clients/port.ts";
 import type { ServerFacts } from "./monitoring/monitor.ts";

@@ -12,11 +12,11 @@ import { formatZxid } from "../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import { SNAPSHOT_SLICE_PAUSE } from "../limits.ts";
 import type { ServerState } from "../pipeline/state.ts";
-import type { DiskIo, DiskJob, DiskRunner, RunningJob } from "../storage/disk-runner.ts";
-import { StorageError, verifyRunning } from "../storage/disk-runner.ts";
-import { displayName } from "../storage/files.ts";
-import { autopurge } from "../storage/purge.ts";
-import { SnapshotWriter } from "../storage/snapshot-writer.ts";
+import type { DiskIo, DiskJob, DiskRunner, RunningJob } from "../storage/disk/disk-runner.ts";
+import { StorageError, verifyRunning } from "../storage/disk/disk-runner.ts";
+import { displayName } from "../storage/disk/files.ts";
+import { autopurge } from "../storage/rewrite/purge.ts";
+import { SnapshotWriter } from "../storage/snapshot/snapshot-writer.ts";
 import { logRefusal } from "../base/invalid.ts";
 import type { Audit } from "../verify.ts";
 

@@ -3,11 +3,11 @@ import type { Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { epochOf, packZxid, ZXID_ZERO } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
-import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
-import { attempt, StorageError } from "../storage/disk-runner.ts";
-import { raiseAcceptedEpoch } from "../storage/epochs.ts";
-import type { Image } from "../storage/restore-files.ts";
-import { RestoreWriter } from "../storage/restore-files.ts";
+import type { DiskIo, DiskJob, RunningJob } from "../storage/disk/disk-runner.ts";
+import { attempt, StorageError } from "../storage/disk/disk-runner.ts";
+import { raiseAcceptedEpoch } from "../storage/member/epochs.ts";
+import type { Image } from "../storage/rewrite/restore-files.ts";
+import { RestoreWriter } from "../storage/rewrite/restore-files.ts";
 import type { RestoreOutcome } from "../zab/restore.ts";
 import type { ServerParts } from "./server-parts.ts";
 

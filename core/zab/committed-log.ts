@@ -9,7 +9,7 @@ import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
-import type { LoggedTxn } from "../storage/log-replay.ts";
+import type { LoggedTxn } from "../storage/log/log-replay.ts";
 import type { Audit } from "../verify.ts";
 import { Reader } from "../jute/reader.ts";
 

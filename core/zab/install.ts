@@ -11,24 +11,29 @@ import { formatZxid, packZxid, ZXID_COUNTER_MAX } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
-import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
-import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
-import { markReached, reachedBy } from "../storage/history-marks.ts";
-import { replaceKeeping, replaceKeepingTail, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
-import type { SharedLineage } from "../storage/recovery-state.ts";
-import { hasTxnsBetween, lastTxnUpTo, relate } from "../storage/lineage.ts";
-import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
+import type { DiskIo, DiskJob, RunningJob } from "../storage/disk/disk-runner.ts";
+import { attempt, explain, StorageError } from "../storage/disk/disk-runner.ts";
+import { markReached, reachedBy } from "../storage/member/history-marks.ts";
+import {
+  replaceKeeping,
+  replaceKeepingTail,
+  resetHistory,
+  truncateHistory,
+} from "../storage/rewrite/history-rewrite.ts";
+import type { SharedLineage } from "../storage/member/recovery-state.ts";
+import { hasTxnsBetween, lastTxnUpTo, relate } from "../storage/member/lineage.ts";
+import { FUZZY_END_UNKNOWN } from "../storage/log/log-replay.ts";
 import { isRemoval } from "../storage/lost-files/assessment.ts";
-import { reload } from "../storage/recovery.ts";
-import type { Recovered } from "../storage/recovery.ts";
-import { noteRepair, setHistoryAside } from "../storage/repair-files.ts";
-import type { Image } from "../storage/restore-files.ts";
-import { RestoreWriter } from "../storage/restore-files.ts";
-import { logSetAside, setAside, timeForAside } from "../storage/set-aside.ts";
-import type { FuzzyEnd } from "../storage/snapshot-writer.ts";
-import { SnapshotWriter } from "../storage/snapshot-writer.ts";
-import type { CommonTxn } from "../storage/tail-plan.ts";
-import { planTail } from "../storage/tail-plan.ts";
+import { reload } from "../storage/startup/recovery.ts";
+import type { Recovered } from "../storage/startup/recovery.ts";
+import { noteRepair, setHistoryAside } from "../storage/rewrite/repair-files.ts";
+import type { Image } from "../storage/rewrite/restore-files.ts";
+import { RestoreWriter } from "../storage/rewrite/restore-files.ts";
+import { logSetAside, setAside, timeForAside } from "../storage/rewrite/set-aside.ts";
+import type { FuzzyEnd } from "../storage/snapshot/snapshot-writer.ts";
+import { SnapshotWriter } from "../storage/snapshot/snapshot-writer.ts";
+import type { CommonTxn } from "../storage/rewrite/tail-plan.ts";
+import { planTail } from "../storage/rewrite/tail-plan.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { RoleHost } from "./role.ts";
 import { invariant } from "../invariant.ts";

@@ -9,12 +9,12 @@ import { Writer } from "../../core/jute/writer.ts";
 import { SNAPSHOT_NODES_PER_EVENT } from "../../core/limits.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import { readTxnEntry, writeTxn, writeTxnHeader } from "../../core/protocol/txns.ts";
-import { emptyTree } from "../../core/storage/empty-tree.ts";
-import { snapshotHeader, TERMINATOR } from "../../core/storage/formats.ts";
-import type { Image } from "../../core/storage/restore-files.ts";
-import { SnapshotBodyWriter } from "../../core/storage/snapshot-body.ts";
-import { SnapshotReader } from "../../core/storage/snapshot-reader.ts";
-import { SnapshotStreamReader, SnapshotStreamWriter } from "../../core/storage/snapshot-stream.ts";
+import { emptyTree } from "../../core/storage/snapshot/empty-tree.ts";
+import { snapshotHeader, TERMINATOR } from "../../core/storage/disk/formats.ts";
+import type { Image } from "../../core/storage/rewrite/restore-files.ts";
+import { SnapshotBodyWriter } from "../../core/storage/snapshot/snapshot-body.ts";
+import { SnapshotReader } from "../../core/storage/snapshot/snapshot-reader.ts";
+import { SnapshotStreamReader, SnapshotStreamWriter } from "../../core/storage/snapshot/snapshot-stream.ts";
 import { NO_LISTENER } from "../../core/tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../core/tree/digest.ts";
 

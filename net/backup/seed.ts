@@ -6,8 +6,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { StorageError } from "../../core/storage/disk-runner.ts";
-import { baseNameOf, snapshotFileName } from "../../core/storage/files.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
+import { baseNameOf, snapshotFileName } from "../../core/storage/disk/files.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { SEED_MARK } from "../directories/data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";

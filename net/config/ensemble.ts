@@ -6,7 +6,7 @@ import { cite } from "../../core/base/manual.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
 import type { ConfigError, Member } from "../../core/quorum/config-text.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
-import { CHECK_MOUNTS } from "../../core/storage/damage.ts";
+import { CHECK_MOUNTS } from "../../core/storage/disk/damage.ts";
 import { earlierMemberLine } from "./earlier.ts";
 import { CLIENT_TLS, missingTrust, QUORUM_TLS } from "./rows.ts";
 import type { ConfigDraft } from "./rows.ts";

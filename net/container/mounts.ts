@@ -1,7 +1,7 @@
 /** What a container's file system shows about its volumes. */
 import fs from "node:fs";
 import path from "node:path";
-import { FILE_NAMES } from "../../core/storage/stray-files.ts";
+import { FILE_NAMES } from "../../core/storage/startup/stray-files.ts";
 
 /** A container's file system. */
 export interface FileSystem {

@@ -1,7 +1,7 @@
 /** Finds the files that a server's recoveries have kept, for `vivarium data kept` and the gauge of their size. */
 import { readdir, stat } from "node:fs/promises";
 import path from "node:path";
-import { KEPT_PREFIX } from "../../core/storage/kept-files.ts";
+import { KEPT_PREFIX } from "../../core/storage/disk/kept-files.ts";
 import { backgroundGauge } from "../system/background-gauge.ts";
 import { inTurn } from "../host/in-turn.ts";
 

@@ -1,11 +1,11 @@
 /**
  * What the tools need to read the files of a running server. No fault counts until a second reading has found it too:
- * core/storage/live-log.ts applies that rule to a place in a log, and {@link confirmed} to a whole history.
+ * core/storage/log/live-log.ts applies that rule to a place in a log, and {@link confirmed} to a whole history.
  */
 import fs from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
-import { StorageError } from "../../core/storage/disk-runner.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
 import { isLocked } from "../system/directories.ts";
 
 const READINGS_MAX = 10;

@@ -1,7 +1,7 @@
 /** A server's files as they would be after the changes of a dry run. The real files are only read. */
 import fs from "node:fs";
 import type { DirectoryName, DiskOutcome, FileEntry, FileName } from "../../core/actor.ts";
-import { baseNameOf, fileIn } from "../../core/storage/files.ts";
+import { baseNameOf, fileIn } from "../../core/storage/disk/files.ts";
 
 /** What a dry run has done to the real files. */
 export interface Changes {

@@ -4,12 +4,12 @@
  */
 import type { DirectoryName, DiskOutcome, FileEntry, FileName } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
-import type { LogFile } from "../../core/storage/files.ts";
-import { LOG_DIRECTORY, logsIn } from "../../core/storage/files.ts";
-import { FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
-import type { LiveLog } from "../../core/storage/live-log.ts";
-import { nextConfirmed } from "../../core/storage/live-log.ts";
-import { TxnLogReader } from "../../core/storage/txn-log-reader.ts";
+import type { LogFile } from "../../core/storage/disk/files.ts";
+import { LOG_DIRECTORY, logsIn } from "../../core/storage/disk/files.ts";
+import { FILE_HEADER_BYTES } from "../../core/storage/disk/formats.ts";
+import type { LiveLog } from "../../core/storage/log/live-log.ts";
+import { nextConfirmed } from "../../core/storage/log/live-log.ts";
+import { TxnLogReader } from "../../core/storage/log/txn-log-reader.ts";
 import { awaitWrite } from "./live-files.ts";
 
 export interface ReadableFiles {

@@ -5,8 +5,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { DiskOp, DiskOutcome } from "../../core/actor.ts";
-import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
-import { StorageError } from "../../core/storage/disk-runner.ts";
+import type { DiskIo, DiskJob } from "../../core/storage/disk/disk-runner.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
 import type { DataConfig } from "./config.ts";
 import { makeDirectories, syncDirectory } from "../system/directories.ts";
 import { flagsForSync } from "../system/platform.ts";

@@ -4,9 +4,9 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { printable } from "../../core/base/printable.ts";
 import { EXTENDED_SERVER_ID_MAX } from "../../core/session/tracker.ts";
-import { StorageError } from "../../core/storage/disk-runner.ts";
-import { purge } from "../../core/storage/purge.ts";
-import { FILE_NAMES } from "../../core/storage/stray-files.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
+import { purge } from "../../core/storage/rewrite/purge.ts";
+import { FILE_NAMES } from "../../core/storage/startup/stray-files.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { runJobWriting } from "../data/writing-host.ts";
 import {

@@ -7,7 +7,7 @@ import path from "node:path";
 import type { Facts } from "../../core/actor.ts";
 import { printable } from "../../core/base/printable.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
-import { CHECK_MOUNTS } from "../../core/storage/damage.ts";
+import { CHECK_MOUNTS } from "../../core/storage/disk/damage.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { dataFiles } from "./data-directory.ts";
 

@@ -7,7 +7,7 @@ import { NO_FACTS } from "../../core/actor.ts";
 import { cite } from "../../core/base/manual.ts";
 import { PeerActor } from "../../core/server/peer/peer.ts";
 import { StandaloneActor } from "../../core/server/standalone.ts";
-import { StorageError } from "../../core/storage/disk-runner.ts";
+import { StorageError } from "../../core/storage/disk/disk-runner.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { Findings } from "../config/findings.ts";

@@ -18,7 +18,7 @@ import path from "node:path";
 import type { DirectoryName, DiskOp, DiskOutcome, FileEntry, FileName } from "../../core/actor.ts";
 import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
-import { DATA_ROOT } from "../../core/storage/listing.ts";
+import { DATA_ROOT } from "../../core/storage/disk/listing.ts";
 import { isWindows } from "../system/platform.ts";
 import {
   closeFile,

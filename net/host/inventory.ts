@@ -5,8 +5,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, FileName, InspectedFile, Inspection } from "../../core/actor.ts";
-import { EPOCH_FILES } from "../../core/storage/epochs.ts";
-import { fileIn, LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, snapshotsIn } from "../../core/storage/files.ts";
+import { EPOCH_FILES } from "../../core/storage/member/epochs.ts";
+import { fileIn, LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, snapshotsIn } from "../../core/storage/disk/files.ts";
 import { entriesFor } from "../../core/storage/lost-files/assessment.ts";
 import { FileLedger, isHistoryFile, isRecorded } from "../../core/storage/lost-files/ledger.ts";
 import { LOCK_FILE } from "../system/directories.ts";

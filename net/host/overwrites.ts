@@ -3,7 +3,7 @@
  * or `chmod`, or like the server's own write. So after a change, a few bytes are read that an older copy would not have.
  */
 import fs from "node:fs";
-import { ENTRY_END, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
+import { ENTRY_END, FILE_HEADER_BYTES } from "../../core/storage/disk/formats.ts";
 import { BLOCK } from "./disk-direct.ts";
 
 export interface Expected {

@@ -2,7 +2,7 @@
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { formatZxid } from "../../core/base/zxid.ts";
-import type { Image } from "../../core/storage/restore-files.ts";
+import type { Image } from "../../core/storage/rewrite/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { decodeImage, encodeImage, takeImage } from "../backup/image.ts";
 import type { AdminSettings } from "../config/monitoring-keys.ts";

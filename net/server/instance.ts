@@ -9,7 +9,7 @@ import type { Monitor } from "../../core/server/monitoring/monitor.ts";
 import type { PeerActor } from "../../core/server/peer/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
 import type { StandaloneActor } from "../../core/server/standalone.ts";
-import type { Image } from "../../core/storage/restore-files.ts";
+import type { Image } from "../../core/storage/rewrite/restore-files.ts";
 import type { RestoreOutcome, RestoreRequest } from "../../core/zab/restore.ts";
 import { drawHashKey } from "../host/hash-key.ts";
 import { BootMarker } from "../data/power-loss.ts";

@@ -8,7 +8,12 @@ import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { TxnHeader } from "../../core/protocol/txns.ts";
 import { readTxnHeader } from "../../core/protocol/txns.ts";
-import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
+import {
+  ENTRY_END,
+  ENTRY_OVERHEAD_BYTES,
+  ENTRY_PREFIX_BYTES,
+  FILE_HEADER_BYTES,
+} from "../../core/storage/disk/formats.ts";
 import { DefaultMap } from "../../sim/base/default-map.ts";
 import type { FactName } from "../../sim/faults/when.ts";
 import type { RealEnsemble } from "../ensemble.ts";

@@ -2,8 +2,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import { logsIn } from "../../core/storage/files.ts";
-import { TxnLogReader, zxidIn } from "../../core/storage/txn-log-reader.ts";
+import { logsIn } from "../../core/storage/disk/files.ts";
+import { TxnLogReader, zxidIn } from "../../core/storage/log/txn-log-reader.ts";
 import type { Disks } from "../../sim/timeline/event-log.ts";
 import type { RealServer } from "../servers/controller.ts";
 import type { ReportViolation } from "../../sim/base/finding.ts";

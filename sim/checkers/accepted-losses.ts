@@ -7,8 +7,8 @@ import type { DiskOutcome, RoleName, ServerMark, SyncMode } from "../../core/act
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../core/server/loss-request.ts";
-import { LINEAGE_FILE } from "../../core/storage/files.ts";
-import { parseLoss } from "../../core/storage/loss-record.ts";
+import { LINEAGE_FILE } from "../../core/storage/disk/files.ts";
+import { parseLoss } from "../../core/storage/member/loss-record.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import type { Finding, ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";

@@ -4,11 +4,11 @@
  * is. Also checks that a zxid has the same content on all servers (I4).
  */
 import type { DiskOutcome, FileName, ServerMark } from "../../core/actor.ts";
-import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
-import { baseNameOf, LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY, logsIn } from "../../core/storage/files.ts";
-import { marksIn } from "../../core/storage/history-marks.ts";
-import { intAt } from "../../core/storage/snapshot-body.ts";
-import { zxidIn } from "../../core/storage/txn-log-reader.ts";
+import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/disk/formats.ts";
+import { baseNameOf, LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY, logsIn } from "../../core/storage/disk/files.ts";
+import { marksIn } from "../../core/storage/member/history-marks.ts";
+import { intAt } from "../../core/storage/snapshot/snapshot-body.ts";
+import { zxidIn } from "../../core/storage/log/txn-log-reader.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
 import { configInTxn } from "../model/config-model.ts";

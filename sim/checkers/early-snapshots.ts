@@ -2,7 +2,7 @@
  * No periodic snapshot begins before half of `snapCount` txns, or half of `snapSizeLimit` bytes, have been logged since
  * the last one or since the start (F10). periodic-snapshots.ts says which snapshots are periodic.
  */
-import { ENTRY_OVERHEAD_BYTES } from "../../core/storage/formats.ts";
+import { ENTRY_OVERHEAD_BYTES } from "../../core/storage/disk/formats.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import { finding } from "../base/finding.ts";
 import type { Micros } from "../base/time.ts";

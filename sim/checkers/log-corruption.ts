@@ -3,9 +3,9 @@
  * is unnoticed corruption. A torn tail is not corruption: the last, unacknowledged write may be partial.
  */
 import { adler32 } from "../../core/base/checksums.ts";
-import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/storage/formats.ts";
-import { intAt } from "../../core/storage/snapshot-body.ts";
-import { zxidIn } from "../../core/storage/txn-log-reader.ts";
+import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/storage/disk/formats.ts";
+import { intAt } from "../../core/storage/snapshot/snapshot-body.ts";
+import { zxidIn } from "../../core/storage/log/txn-log-reader.ts";
 import { FAKE_SESSION } from "../workload/values.ts";
 import type { Checker } from "./checker.ts";
 import type { DiskTruth, FilesOf } from "./disk-truth.ts";

@@ -3,7 +3,7 @@
  * (invariant R1). It asks for a repair only if its disk was damaged (R2). A voter that returns with an empty disk needs
  * a repair too (R4).
  */
-import { REWRITE_NOTE } from "../../core/storage/files.ts";
+import { REWRITE_NOTE } from "../../core/storage/disk/files.ts";
 import type { Tappable } from "../wire/tap.ts";
 import { PacketLog } from "../wire/packet-log.ts";
 import type { Checker } from "./checker.ts";

@@ -3,9 +3,9 @@
  * nothing is invented, and the tree equals the model's. It trusts only the log's format.
  */
 import type { DiskOutcome } from "../../core/actor.ts";
-import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
-import { TEMPORARY_LOG } from "../../core/storage/staged-log.ts";
-import { zxidIn } from "../../core/storage/txn-log-reader.ts";
+import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/disk/formats.ts";
+import { TEMPORARY_LOG } from "../../core/storage/log/staged-log.ts";
+import { zxidIn } from "../../core/storage/log/txn-log-reader.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { Code, codeName } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";

@@ -1,9 +1,9 @@
 import type { Actor, Address, Millis, RoleName } from "../../core/actor.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import { fileIn } from "../../core/storage/files.ts";
-import { INITIALIZE } from "../../core/storage/initialize-marker.ts";
-import { DATA_ROOT } from "../../core/storage/listing.ts";
+import { fileIn } from "../../core/storage/disk/files.ts";
+import { INITIALIZE } from "../../core/storage/member/initialize-marker.ts";
+import { DATA_ROOT } from "../../core/storage/disk/listing.ts";
 import type { ClockProfile } from "../world/host/clock.ts";
 import { configOnDisk } from "./config-files.ts";
 import type { Survival } from "../world/disk/file-image.ts";

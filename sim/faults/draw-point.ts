@@ -3,7 +3,7 @@
  * its fsync, a proposal and its quorum, or a commit and its reply.
  */
 import type { Prng } from "../../core/base/prng.ts";
-import { REWRITE_NOTE } from "../../core/storage/files.ts";
+import { REWRITE_NOTE } from "../../core/storage/disk/files.ts";
 import type { DiskVerb } from "../world/disk/faults.ts";
 import type { Stage } from "./fault-kind.ts";
 import { pick } from "../base/random.ts";

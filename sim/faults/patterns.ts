@@ -1,6 +1,6 @@
 /** Composite faults for random schedules: sequences that find bugs together, and would rarely occur by chance. */
 import type { Prng } from "../../core/base/prng.ts";
-import { REWRITE_NOTE } from "../../core/storage/files.ts";
+import { REWRITE_NOTE } from "../../core/storage/disk/files.ts";
 import type { DiskVerb } from "../world/disk/faults.ts";
 import { drawCrash } from "./kinds/crash.ts";
 import type { Stage } from "./fault-kind.ts";

@@ -4,7 +4,7 @@
  */
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode, WRITES } from "../../core/protocol/op-codes.ts";
-import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
+import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/disk/formats.ts";
 import type { Tappable, TappedEnd } from "../wire/tap.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Fault } from "./table.ts";

@@ -3,7 +3,7 @@ import { Reader } from "../../core/jute/reader.ts";
 import { decodeUtf8 } from "../../core/jute/utf8.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
-import { intAt } from "../../core/storage/snapshot-body.ts";
+import { intAt } from "../../core/storage/snapshot/snapshot-body.ts";
 
 export interface ConfigText {
   readonly version: number;

@@ -6,7 +6,7 @@ import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { EXIT_DATA_DIRECTORY } from "../../core/exit-codes.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
-import { DAMAGED_AT } from "../../core/storage/damage.ts";
+import { DAMAGED_AT } from "../../core/storage/disk/damage.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Waivers } from "../faults/waivers.ts";

@@ -3,7 +3,7 @@ import { allocateBytes } from "../../core/base/bytes.ts";
 import { adler32 } from "../../core/base/checksums.ts";
 import { Writer } from "../../core/jute/writer.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
-import { ENTRY_END, ENTRY_OVERHEAD_BYTES } from "../../core/storage/formats.ts";
+import { ENTRY_END, ENTRY_OVERHEAD_BYTES } from "../../core/storage/disk/formats.ts";
 
 /** The first half of the session id in a fake log entry. No real session has it. */
 export const FAKE_SESSION = 0x7f7f7f7f;

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { keptSets } from "../../core/storage/kept-files.ts";
+import { keptSets } from "../../core/storage/disk/kept-files.ts";
 import { eventually, leaderFirst, Site } from "../net/site.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
 import { linesOf, metricOf, Release, startAll } from "./release.ts";

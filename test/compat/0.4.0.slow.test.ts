@@ -1,9 +1,9 @@
 /** What users stored with release 0.4.0 opens whole. Its commit 9db64552 wrote fixtures/0.4.0; never regenerate it. */
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
-import { LINEAGE_FILE } from "../../core/storage/files.ts";
-import { finishRewrite } from "../../core/storage/history-rewrite.ts";
-import { parseLineage } from "../../core/storage/lineage-file.ts";
+import { LINEAGE_FILE } from "../../core/storage/disk/files.ts";
+import { finishRewrite } from "../../core/storage/rewrite/history-rewrite.ts";
+import { parseLineage } from "../../core/storage/member/lineage-file.ts";
 import { eventually, leaderFirst, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { runNode } from "../support/launch.ts";

@@ -1,7 +1,7 @@
 /** What users stored with release 0.5.0 opens whole. Its commit 217ddc24 wrote fixtures/0.5.0; never regenerate it. */
 import { describe, expect, test } from "vitest";
 import { packZxid } from "../../core/base/zxid.ts";
-import { Lineage } from "../../core/storage/lineage-file.ts";
+import { Lineage } from "../../core/storage/member/lineage-file.ts";
 import { ADMIN, eventually, shell, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { runVivarium } from "../support/launch.ts";

@@ -1,7 +1,7 @@
 /** What users stored with release 0.9.0 opens whole. Its commit 4ef16144 wrote fixtures/0.9.0; never regenerate it. */
 import { expect, test } from "vitest";
 import { packZxid } from "../../core/base/zxid.ts";
-import { Lineage } from "../../core/storage/lineage-file.ts";
+import { Lineage } from "../../core/storage/member/lineage-file.ts";
 import { eventually } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { metricOf, Release, startAll } from "./release.ts";

@@ -5,7 +5,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
+import { HISTORY_SET_ASIDE } from "../../core/storage/rewrite/set-aside.ts";
 import { connect } from "../../net/client/client.ts";
 import { COMMAND } from "../support/project.ts";
 import { until } from "../support/until.ts";

@@ -4,7 +4,7 @@ import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { REPAIR_FINISHED } from "../../core/server/repair.ts";
-import { logsIn, snapshotsIn } from "../../core/storage/files.ts";
+import { logsIn, snapshotsIn } from "../../core/storage/disk/files.ts";
 import { Load } from "../campaigns/chaos/load.ts";
 import type { Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
-import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
+import { RESTORE_STORED } from "../../core/storage/rewrite/restore-files.ts";
 import { connect } from "../../net/client/client.ts";
 import { addAdminServers } from "./support/admin.ts";
 import type { EnsembleOptions, Member } from "./support/ensemble.ts";

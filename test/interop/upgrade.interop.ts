@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { REPAIR_FINISHED } from "../../core/server/repair.ts";
-import { REPAIR_REQUESTED } from "../../core/storage/repair-files.ts";
+import { REPAIR_REQUESTED } from "../../core/storage/rewrite/repair-files.ts";
 import { Load } from "../campaigns/chaos/load.ts";
 import { COMMAND } from "../support/project.ts";
 import { addAdminServers } from "./support/admin.ts";

@@ -9,7 +9,7 @@ import { DEFAULT_SERVER_CONFIG as CONFIG } from "../../core/config.ts";
 import { Outbox } from "../../core/outbox.ts";
 import { acceptDigest, DigestService, initiateDigest } from "../../core/protocol/digest-md5.ts";
 import { Handshake } from "../../core/server/quorum-auth/handshake.ts";
-import { emptyTree } from "../../core/storage/empty-tree.ts";
+import { emptyTree } from "../../core/storage/snapshot/empty-tree.ts";
 import { decodeImage, encodeImage } from "../../net/backup/image.ts";
 import { parseConfig } from "../../net/config/file.ts";
 import { DIGEST_TOOLS } from "../../net/sasl/digest-tools.ts";

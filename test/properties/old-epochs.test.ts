@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { EPOCH_MAX, epochOf } from "../../core/base/zxid.ts";
 import { create } from "../../core/client/operations.ts";
-import { BACKUP_EPOCH_MAX } from "../../core/storage/epochs.ts";
+import { BACKUP_EPOCH_MAX } from "../../core/storage/member/epochs.ts";
 import { BUSY_NODE, oldData } from "../support/old-data.ts";
 import { SimStorage } from "../support/sim-storage.ts";
 import { recovered } from "../support/storage-history.ts";

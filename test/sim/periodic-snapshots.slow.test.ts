@@ -1,8 +1,8 @@
 /** A periodic snapshot needs no earlier log (F7), so a backup of it and the later logs is complete. */
 import { afterEach, expect, test, vi } from "vitest";
 import { Snapshots } from "../../core/server/snapshots.ts";
-import { HeldEntries } from "../../core/storage/held-entries.ts";
-import { TxnLog } from "../../core/storage/txn-log.ts";
+import { HeldEntries } from "../../core/storage/log/held-entries.ts";
+import { TxnLog } from "../../core/storage/log/txn-log.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { faultAt, isolate } from "../../sim/faults/records.ts";
 import type { Scenario, Simulator } from "../../sim/index.ts";

@@ -1,8 +1,8 @@
 /** Runs one disk job on a test disk. */
 import type { Context } from "../../core/actor.ts";
-import type { DiskIo, DiskJob, StorageError } from "../../core/storage/disk-runner.ts";
-import { DiskRunner } from "../../core/storage/disk-runner.ts";
-import type { SnapshotWriter } from "../../core/storage/snapshot-writer.ts";
+import type { DiskIo, DiskJob, StorageError } from "../../core/storage/disk/disk-runner.ts";
+import { DiskRunner } from "../../core/storage/disk/disk-runner.ts";
+import type { SnapshotWriter } from "../../core/storage/snapshot/snapshot-writer.ts";
 import type { DiskUser, MemoryDisk } from "./memory-disk.ts";
 
 /** A MemoryDisk or a SimStorage. */

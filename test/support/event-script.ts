@@ -3,7 +3,7 @@ import type { DiskOp, DiskOutcome } from "../../core/actor.ts";
 import { adler32 } from "../../core/base/checksums.ts";
 import { packZxid } from "../../core/base/zxid.ts";
 import { Writer } from "../../core/jute/writer.ts";
-import { ENTRY_END, logHeader } from "../../core/storage/formats.ts";
+import { ENTRY_END, logHeader } from "../../core/storage/disk/formats.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/ensemble/electorate.ts";

@@ -1,6 +1,6 @@
-import { Lineage } from "../../core/storage/lineage-file.ts";
-import { RecoveryCell } from "../../core/storage/recovery-events.ts";
-import { NOTHING_STORED } from "../../core/storage/recovery-state.ts";
+import { Lineage } from "../../core/storage/member/lineage-file.ts";
+import { RecoveryCell } from "../../core/storage/member/recovery-events.ts";
+import { NOTHING_STORED } from "../../core/storage/member/recovery-state.ts";
 
 export const lineageWith = (stored) => new Lineage(new RecoveryCell({ ...NOTHING_STORED, ...stored }));
 

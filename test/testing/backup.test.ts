@@ -8,7 +8,7 @@ import type { SessionId } from "../../core/base/ids.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { OPEN_ACL_UNSAFE } from "../../core/protocol/data.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
-import { emptyTree } from "../../core/storage/empty-tree.ts";
+import { emptyTree } from "../../core/storage/snapshot/empty-tree.ts";
 import { NO_LISTENER } from "../../core/tree/data-tree.ts";
 import { encodeImage } from "../../net/backup/image.ts";
 import type { World } from "../../testing/index.ts";

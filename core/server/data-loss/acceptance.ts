@@ -8,7 +8,7 @@
 import { cite } from "../../base/manual.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { formatZxid } from "../../base/zxid.ts";
-import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../storage/epochs.ts";
+import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../storage/member/epochs.ts";
 import type { CopyName } from "../loss-request.ts";
 import { EMPTY_COPY, formatCopy, isEmptyCopy } from "../loss-request.ts";
 import type { Copy } from "./copies.ts";

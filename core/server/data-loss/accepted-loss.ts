@@ -5,12 +5,12 @@
 import type { Context, Millis } from "../../actor.ts";
 import type { Election } from "../../election/election.ts";
 import type { Vote } from "../../election/vote.ts";
-import { haveLogsAppeared } from "../../storage/absent-logs.ts";
-import type { DiskIo, DiskJob } from "../../storage/disk-runner.ts";
-import { attempt, StorageError } from "../../storage/disk-runner.ts";
-import type { LossRecord } from "../../storage/loss-record.ts";
-import type { RecoveryCell } from "../../storage/recovery-events.ts";
-import type { LossCommand } from "../../storage/recovery-state.ts";
+import { haveLogsAppeared } from "../../storage/rewrite/absent-logs.ts";
+import type { DiskIo, DiskJob } from "../../storage/disk/disk-runner.ts";
+import { attempt, StorageError } from "../../storage/disk/disk-runner.ts";
+import type { LossRecord } from "../../storage/member/loss-record.ts";
+import type { RecoveryCell } from "../../storage/member/recovery-events.ts";
+import type { LossCommand } from "../../storage/member/recovery-state.ts";
 import type { RoleHost } from "../../zab/role.ts";
 import type { Member } from "../../quorum/config-text.ts";
 import type { Contacts } from "../../quorum/contacts.ts";

@@ -3,13 +3,13 @@
  * again would undo the operator's remedy. So it saves its tree as kept files, and gives its history up.
  */
 import type { Context, Millis } from "../../actor.ts";
-import type { DiskIo, DiskJob } from "../../storage/disk-runner.ts";
-import { attempt, StorageError } from "../../storage/disk-runner.ts";
-import { EPOCH_FILES } from "../../storage/epochs.ts";
-import { fileIn, SNAPSHOT_DIRECTORY } from "../../storage/files.ts";
-import { entriesOf, listHistory } from "../../storage/listing.ts";
-import { asideDirectory, logSetAside, timeForAside } from "../../storage/set-aside.ts";
-import { SnapshotWriter } from "../../storage/snapshot-writer.ts";
+import type { DiskIo, DiskJob } from "../../storage/disk/disk-runner.ts";
+import { attempt, StorageError } from "../../storage/disk/disk-runner.ts";
+import { EPOCH_FILES } from "../../storage/member/epochs.ts";
+import { fileIn, SNAPSHOT_DIRECTORY } from "../../storage/disk/files.ts";
+import { entriesOf, listHistory } from "../../storage/disk/listing.ts";
+import { asideDirectory, logSetAside, timeForAside } from "../../storage/rewrite/set-aside.ts";
+import { SnapshotWriter } from "../../storage/snapshot/snapshot-writer.ts";
 import type { Database } from "../database.ts";
 import type { ServerParts } from "../server-parts.ts";
 import type { Rejoin } from "./rejoin.ts";

@@ -1,11 +1,11 @@
-/** Decides whether an election gives up writes, and tells the operator of it. storage/loss-record.ts keeps the record. */
+/** Decides whether an election gives up writes, and tells the operator of it. storage/member/loss-record.ts keeps the record. */
 import type { Context, Millis } from "../../actor.ts";
 import { cite } from "../../base/manual.ts";
 import { formatZxid } from "../../base/zxid.ts";
 import type { Vote } from "../../election/vote.ts";
 import { formatJavaDate } from "../../session/dump.ts";
-import { LOSS_EPOCH_JUMP } from "../../storage/epochs.ts";
-import type { LossRecord } from "../../storage/loss-record.ts";
+import { LOSS_EPOCH_JUMP } from "../../storage/member/epochs.ts";
+import type { LossRecord } from "../../storage/member/loss-record.ts";
 import { idsOf } from "./copies.ts";
 import type { Peer } from "./peers.ts";
 import type { Situation } from "./situation.ts";

@@ -1,7 +1,7 @@
 /** Decodes a member's own files and tree into what the table needs to know, as peers.ts does for the other members. */
 import type { Zxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
-import { identityOf } from "../../storage/identity.ts";
+import { identityOf } from "../../storage/member/identity.ts";
 import { hasData } from "../../tree/data-age.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { RoleHost } from "../../zab/role.ts";

@@ -3,9 +3,9 @@ import type { Zxid } from "../../base/zxid.ts";
 import { packZxid, ZXID_ZERO } from "../../base/zxid.ts";
 import type { EnsembleReport, MemberReport, Standing } from "../../protocol/election-messages.ts";
 import { ZXID_NONE } from "../../protocol/quorum-packets.ts";
-import type { Origin } from "../../storage/identity.ts";
-import { areDifferentEnsembles } from "../../storage/identity.ts";
-import { lastTxnAt, spanOf } from "../../storage/lineage.ts";
+import type { Origin } from "../../storage/member/identity.ts";
+import { areDifferentEnsembles } from "../../storage/member/identity.ts";
+import { lastTxnAt, spanOf } from "../../storage/member/lineage.ts";
 import type { Member } from "./own-state.ts";
 import { isHeld, isWriting } from "./own-state.ts";
 

@@ -62,7 +62,7 @@ interface ReportsData extends ReportsEpochs {
   /** It has `recoverFromBestCopy`. */
   readonly recoversUnattended: boolean;
   readonly command: Command | undefined;
-  /** The id of the span (storage/lineage.ts) in which it serves a history with txns. */
+  /** The id of the span (storage/member/lineage.ts) in which it serves a history with txns. */
   readonly servedSpanId: number | undefined;
 }
 

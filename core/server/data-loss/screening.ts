@@ -2,7 +2,7 @@
 import { EPOCH_MAX } from "../../base/zxid.ts";
 import { coversHistory } from "../../election/additions/demotion.ts";
 import type { Screened } from "../../election/host.ts";
-import { isReachable } from "../../storage/epochs.ts";
+import { isReachable } from "../../storage/member/epochs.ts";
 import { refusesLeaderOf, votingZxid } from "./own-report.ts";
 import type { Peer } from "./peers.ts";
 import type { Situation } from "./situation.ts";

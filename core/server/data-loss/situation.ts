@@ -4,8 +4,8 @@
  */
 import { packZxid } from "../../base/zxid.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import type { Origin } from "../../storage/identity.ts";
-import { spanOf } from "../../storage/lineage.ts";
+import type { Origin } from "../../storage/member/identity.ts";
+import { spanOf } from "../../storage/member/lineage.ts";
 import type { Copy, IdentifiedCopy } from "./copies.ts";
 import { areForeign, canLead, holdsData, idsOf, isIdentified } from "./copies.ts";
 import { reportOf } from "./own-report.ts";

@@ -6,9 +6,9 @@
 import type { Context, FileName, Millis } from "../../actor.ts";
 import { EXIT_DATA_DIRECTORY, EXIT_OK } from "../../exit-codes.ts";
 import { invariant } from "../../invariant.ts";
-import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
-import { attempt, StorageError } from "../../storage/disk-runner.ts";
-import { LINEAGE_FILE } from "../../storage/files.ts";
+import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk/disk-runner.ts";
+import { attempt, StorageError } from "../../storage/disk/disk-runner.ts";
+import { LINEAGE_FILE } from "../../storage/disk/files.ts";
 import type { Assessment } from "../../storage/lost-files/assessment.ts";
 import { isHostFile, isSmallFile } from "../../storage/lost-files/assessment.ts";
 import type { Memory, SmallFiles } from "../../storage/lost-files/rewrite.ts";

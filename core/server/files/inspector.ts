@@ -1,13 +1,13 @@
 /** Asks the host what other processes have done to the files, has that assessed, and logs each finding once. */
 import type { Context, FileName, Inspection, Millis } from "../../actor.ts";
 import { invariant } from "../../invariant.ts";
-import type { DiskIo, DiskJob } from "../../storage/disk-runner.ts";
-import { displayName, snapshotFileName } from "../../storage/files.ts";
+import type { DiskIo, DiskJob } from "../../storage/disk/disk-runner.ts";
+import { displayName, snapshotFileName } from "../../storage/disk/files.ts";
 import type { Assessment, Change } from "../../storage/lost-files/assessment.ts";
 import { assess } from "../../storage/lost-files/assessment.ts";
 import { CompressedFiles } from "../../storage/lost-files/compressed.ts";
 import { RestoreSigns } from "../../storage/lost-files/restore-signs.ts";
-import type { TxnLog } from "../../storage/txn-log.ts";
+import type { TxnLog } from "../../storage/log/txn-log.ts";
 import type { ServerParts } from "../server-parts.ts";
 import { describeChange, describeRestore } from "./waits.ts";
 

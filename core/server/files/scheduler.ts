@@ -1,8 +1,8 @@
 /** When the next check of the files begins. One runs at a time. */
 import type { Context, Millis } from "../../actor.ts";
 import { FILE_CHECK_INTERVAL } from "../../limits.ts";
-import type { RunningJob } from "../../storage/disk-runner.ts";
-import { verifyRunning } from "../../storage/disk-runner.ts";
+import type { RunningJob } from "../../storage/disk/disk-runner.ts";
+import { verifyRunning } from "../../storage/disk/disk-runner.ts";
 import type { Audit } from "../../verify.ts";
 
 export class CheckScheduler {

@@ -3,7 +3,7 @@ import type { FileName } from "../../actor.ts";
 import { cite, linkTo } from "../../base/manual.ts";
 import { printable } from "../../base/printable.ts";
 import type { ServerDescription } from "../../config.ts";
-import { displayName } from "../../storage/files.ts";
+import { displayName } from "../../storage/disk/files.ts";
 import type { Change } from "../../storage/lost-files/assessment.ts";
 import type { Waiting } from "../data-loss/wait-messages.ts";
 import type { WaitRow } from "../data-loss/waits.ts";

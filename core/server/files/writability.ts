@@ -1,5 +1,5 @@
 /** Whether a server's storage takes writes, and why not. Requests, restores and monitoring all ask here. */
-import type { TxnLog } from "../../storage/txn-log.ts";
+import type { TxnLog } from "../../storage/log/txn-log.ts";
 import type { DiskSpace } from "../disk-space.ts";
 import type { FilePhase, Obstacle } from "./phase.ts";
 

@@ -1,5 +1,5 @@
 /** What a member can write again, after another process has removed its files. */
-import { LINEAGE_FILE } from "../../storage/files.ts";
+import { LINEAGE_FILE } from "../../storage/disk/files.ts";
 import type { Memory, SmallFiles } from "../../storage/lost-files/rewrite.ts";
 import type { Database } from "../database.ts";
 import type { JoinedMembers } from "../joined-members.ts";

@@ -18,7 +18,7 @@ import type { InFlight, Request } from "../../pipeline/request.ts";
 import { plantedEvents } from "../../planted/server-events.ts";
 import type { Word } from "../../protocol/words.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import type { Epochs } from "../../storage/epochs.ts";
+import type { Epochs } from "../../storage/member/epochs.ts";
 import type { RestoreRequest } from "../../zab/restore.ts";
 import type { Role } from "../../zab/role.ts";
 import type { ClientLink } from "../clients/connection.ts";

@@ -5,7 +5,7 @@
 import type { Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf } from "../../base/zxid.ts";
-import { markReached } from "../../storage/history-marks.ts";
+import { markReached } from "../../storage/member/history-marks.ts";
 import type { PeerParts } from "./parts.ts";
 
 /** A stalled dataDir delays a stop for no longer. */

@@ -8,10 +8,10 @@
 import type { DirectoryName, FileEntry, FileName, InspectedFile, Inspection } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
-import type { StorageError } from "../disk-runner.ts";
-import { EPOCH_FILES } from "../epochs.ts";
-import { baseNameOf, LINEAGE_FILE, logsFrom, logsIn, REWRITE_NOTE, snapshotsIn } from "../files.ts";
-import { marksIn } from "../history-marks.ts";
+import type { StorageError } from "../disk/disk-runner.ts";
+import { EPOCH_FILES } from "../member/epochs.ts";
+import { baseNameOf, LINEAGE_FILE, logsFrom, logsIn, REWRITE_NOTE, snapshotsIn } from "../disk/files.ts";
+import { marksIn } from "../member/history-marks.ts";
 import { isHistoryFile, isRecorded } from "./ledger.ts";
 
 export interface Needs {

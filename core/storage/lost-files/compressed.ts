@@ -4,7 +4,7 @@
  */
 import type { FileName, InspectedFile } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { isCompressedLog, logsFrom, logsIn, snapshotsIn } from "../files.ts";
+import { isCompressedLog, logsFrom, logsIn, snapshotsIn } from "../disk/files.ts";
 import { entriesFor } from "./assessment.ts";
 
 export class CompressedFiles {

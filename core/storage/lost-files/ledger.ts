@@ -3,7 +3,7 @@
  * differs from the record is therefore the work of another process. Both hosts answer `inspect` from it.
  */
 import type { FileName, InspectedFile } from "../../actor.ts";
-import { isCompressedLog } from "../files.ts";
+import { isCompressedLog } from "../disk/files.ts";
 
 const HISTORY_FILE = /^(?:log\/version-2\/log\.([0-9a-f]+)|data\/version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?)$/;
 const ZXID_IN_NAME = /\/(?:log\.([0-9a-f]+)|snapshot\.([0-9a-f]+))/;

@@ -4,7 +4,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import type { SubTxn, Txn } from "../../protocol/txns.ts";
 import { isAtOrBelow } from "../../tree/paths.ts";
-import { countWhile } from "../files.ts";
+import { countWhile } from "../disk/files.ts";
 import type { Moment, PastFiles } from "./files.ts";
 import { decode, follows, load, loggedFrom } from "./files.ts";
 

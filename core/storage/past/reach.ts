@@ -2,7 +2,7 @@
 import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf } from "../../base/zxid.ts";
-import { snapshotAfter } from "../files.ts";
+import { snapshotAfter } from "../disk/files.ts";
 import type { PastFiles } from "./files.ts";
 import { follows, loggedFrom } from "./files.ts";
 import { PastTree } from "./replay.ts";

@@ -10,11 +10,11 @@ import type { TxnEntry } from "../../protocol/txns.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import { NO_LISTENER } from "../../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../tree/digest.ts";
-import { emptyTree } from "../empty-tree.ts";
-import type { SnapshotFile } from "../files.ts";
-import { snapshotAfter } from "../files.ts";
-import { pathsWithoutAcl } from "../missing-acls.ts";
-import type { SnapshotDigest } from "../snapshot-reader.ts";
+import { emptyTree } from "../snapshot/empty-tree.ts";
+import type { SnapshotFile } from "../disk/files.ts";
+import { snapshotAfter } from "../disk/files.ts";
+import { pathsWithoutAcl } from "../snapshot/missing-acls.ts";
+import type { SnapshotDigest } from "../snapshot/snapshot-reader.ts";
 import type { Logged, PastFiles } from "./files.ts";
 import { decode, follows, load } from "./files.ts";
 

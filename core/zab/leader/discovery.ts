@@ -13,7 +13,7 @@ import type { LearnerInfo } from "../../protocol/quorum-packets.ts";
 import { PROTOCOL_VERSION } from "../../protocol/quorum-packets.ts";
 import type { QuorumConfig } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import { isReachable } from "../../storage/epochs.ts";
+import { isReachable } from "../../storage/member/epochs.ts";
 
 /**
  * Why the sender of `info` cannot be a learner here; undefined if it can. `mine` is this server's acceptedEpoch. An

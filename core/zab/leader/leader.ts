@@ -20,8 +20,8 @@ import type { Reader } from "../../jute/reader.ts";
 import { LOCAL_OWNER } from "../../pipeline/request.ts";
 import type { InFlight, Request } from "../../pipeline/request.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
-import type { RunningJob } from "../../storage/disk-runner.ts";
-import { drawIdentity } from "../../storage/identity.ts";
+import type { RunningJob } from "../../storage/disk/disk-runner.ts";
+import { drawIdentity } from "../../storage/member/identity.ts";
 import { Broadcast } from "./broadcast.ts";
 import type { Ending } from "./broadcast.ts";
 import type { Install } from "../install.ts";
@@ -36,7 +36,7 @@ import { revalidationWaits } from "./revalidation.ts";
 import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
 import { QUORUM_LOST } from "../role.ts";
 import type { Audit } from "../../verify.ts";
-import { verifyRunning } from "../../storage/disk-runner.ts";
+import { verifyRunning } from "../../storage/disk/disk-runner.ts";
 
 /**
  * - `discovering`: waits for a quorum's FOLLOWERINFO;

@@ -25,9 +25,9 @@ import {
   writePingReply,
 } from "../../protocol/quorum-packets.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
-import type { Origin } from "../../storage/identity.ts";
-import { originOf } from "../../storage/identity.ts";
-import { parseLineage } from "../../storage/lineage-file.ts";
+import type { Origin } from "../../storage/member/identity.ts";
+import { originOf } from "../../storage/member/identity.ts";
+import { parseLineage } from "../../storage/member/lineage-file.ts";
 import { Continuity } from "./continuity.ts";
 import { Forwarding } from "./forwarding.ts";
 import { LeaderLink, Pause } from "./leader-link.ts";

@@ -17,10 +17,10 @@ import { ZXID_ZERO } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
 import { PacketType, readSnapEndDigest } from "../../protocol/quorum-packets.ts";
-import { emptyTree } from "../../storage/empty-tree.ts";
-import type { SharedLineage } from "../../storage/recovery-state.ts";
-import { SnapshotStreamReader } from "../../storage/snapshot-stream.ts";
-import type { FuzzyEnd } from "../../storage/snapshot-writer.ts";
+import { emptyTree } from "../../storage/snapshot/empty-tree.ts";
+import type { SharedLineage } from "../../storage/member/recovery-state.ts";
+import { SnapshotStreamReader } from "../../storage/snapshot/snapshot-stream.ts";
+import type { FuzzyEnd } from "../../storage/snapshot/snapshot-writer.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { Install, Installed, Keeping } from "../install.ts";
 import {
@@ -35,7 +35,7 @@ import type { LeaderLink } from "./leader-link.ts";
 import { Pause } from "./leader-link.ts";
 import type { RoleHost } from "../role.ts";
 import type { Audit } from "../../verify.ts";
-import { verifyRunning } from "../../storage/disk-runner.ts";
+import { verifyRunning } from "../../storage/disk/disk-runner.ts";
 
 /** About what a node takes in memory beside its path and data. */
 const NODE_BYTES = 128;

@@ -5,9 +5,9 @@ import {
   ENTRY_OVERHEAD_BYTES,
   ENTRY_PREFIX_BYTES,
   FILE_HEADER_BYTES,
-} from "../../../core/storage/formats.ts";
-import { intAt } from "../../../core/storage/snapshot-body.ts";
-import { zxidIn } from "../../../core/storage/txn-log-reader.ts";
+} from "../../../core/storage/disk/formats.ts";
+import { intAt } from "../../../core/storage/snapshot/snapshot-body.ts";
+import { zxidIn } from "../../../core/storage/log/txn-log-reader.ts";
 
 export interface Entry {
   readonly zxid: number;

@@ -4,7 +4,7 @@
  */
 import type { DiskOutcome, ServerMark } from "../../../core/actor.ts";
 import { JOINED_MEMBERS } from "../../../core/server/joined-members.ts";
-import { SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
+import { SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
 import type { RemoveFiles } from "../../faults/kinds/remove-files.ts";
 import { removedBy } from "../../faults/kinds/remove-files.ts";
 import type { Fault } from "../../faults/table.ts";

@@ -1,9 +1,9 @@
 /** Reads the header, the seals and the last sections of a snapshot, without the server's reader. */
 import { adler32 } from "../../../core/base/checksums.ts";
 import { Writer } from "../../../core/jute/writer.ts";
-import { compressionOf } from "../../../core/storage/files.ts";
-import { intAt, longAt } from "../../../core/storage/snapshot-body.ts";
-import { decoderFor } from "../../../core/storage/snapshot-codecs.ts";
+import { compressionOf } from "../../../core/storage/disk/files.ts";
+import { intAt, longAt } from "../../../core/storage/snapshot/snapshot-body.ts";
+import { decoderFor } from "../../../core/storage/snapshot/snapshot-codecs.ts";
 
 /** "ZKSN", the version, and the database id. */
 const HEADER: readonly number[] = [0x5a4b534e, 2, -1, -1];

@@ -2,8 +2,8 @@
  * Checks that what a disk operation relies on is durable before it (F5). A crash shows a missing fsync only if it falls
  * between the two and keeps the later one alone; these rules need no crash. Register it after the `DiskTruth`.
  */
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { FILE_HEADER_BYTES } from "../../../core/storage/formats.ts";
+import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
+import { FILE_HEADER_BYTES } from "../../../core/storage/disk/formats.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { DiskTruth } from "../disk-truth.ts";

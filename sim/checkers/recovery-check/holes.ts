@@ -3,10 +3,10 @@
  * (limit: ambiguous-hole). They are found by comparing the first torn entry of the newest log with what was written.
  */
 import { ADLER_BASE, adler32 } from "../../../core/base/checksums.ts";
-import { ENTRY_END, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../../core/storage/formats.ts";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
-import { intAt } from "../../../core/storage/snapshot-body.ts";
-import { zxidIn } from "../../../core/storage/txn-log-reader.ts";
+import { ENTRY_END, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../../core/storage/disk/formats.ts";
+import { intactEntries } from "../../../core/storage/log/log-scan.ts";
+import { intAt } from "../../../core/storage/snapshot/snapshot-body.ts";
+import { zxidIn } from "../../../core/storage/log/txn-log-reader.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { DiskFile } from "../../world/disk/file-image.ts";
 import { SECTOR_BYTES } from "../../world/disk/file-image.ts";

@@ -4,7 +4,7 @@
  * business, because it differs between a member and a standalone server.
  */
 import type { Actor, DiskOutcome, ServerMark, SyncMode } from "../../../core/actor.ts";
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
+import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { Disk, DiskRequest } from "../../world/disk/disk.ts";

@@ -1,7 +1,7 @@
 /** Takes the specification's action for each transition and each durable write of a server. */
 import type { DiskOutcome, RoleName, SyncMode } from "../../../core/actor.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
-import { LOSS_EPOCH_JUMP } from "../../../core/storage/epochs.ts";
+import { LOSS_EPOCH_JUMP } from "../../../core/storage/member/epochs.ts";
 import { readConfig } from "../../model/config-model.ts";
 import { accept, activate, commit, deliver, propose, serve } from "../../spec/broadcast.ts";
 import { lead } from "../../spec/discovery.ts";

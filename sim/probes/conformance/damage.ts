@@ -6,7 +6,7 @@ import type { FileName, ServerMark } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
-import { baseNameOf, REWRITE_NOTE } from "../../../core/storage/files.ts";
+import { baseNameOf, REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
 import { pick } from "../../base/random.ts";
 import { expectBytes, expectEqual, expectThat } from "../expect.ts";
 import { jute } from "../jute.ts";

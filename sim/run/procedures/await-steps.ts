@@ -16,7 +16,7 @@ import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
 import type { Waiting } from "../../../core/server/data-loss/wait-messages.ts";
 import { ANOTHER_DATA_DIR, GO_ON_FROM, MAY_BE_AHEAD } from "../../../core/server/data-loss/wait-messages.ts";
 import { WAITS } from "../../../core/server/data-loss/waits.ts";
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
+import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
 import { nameOf } from "../../base/names.ts";
 import type { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";

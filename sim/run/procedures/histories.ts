@@ -4,7 +4,7 @@
  * so a tree shows which writes it has, and their zxids show the order. For H1, the server's recovery runs on a copy of
  * each disk whenever the operator starts a server.
  */
-import { StorageError } from "../../../core/storage/disk-runner.ts";
+import { StorageError } from "../../../core/storage/disk/disk-runner.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { readFrame } from "../../checkers/disk/snapshot-frame.ts";
 import type { Disk } from "../../world/disk/disk.ts";

@@ -16,7 +16,7 @@
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import { describeConflict } from "../../../core/file-names.ts";
-import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
+import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
 import type { Survival } from "./file-image.ts";
 import { DiskFile, drawSurvival } from "./file-image.ts";
 import type { Move } from "./directory.ts";

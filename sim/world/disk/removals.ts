@@ -3,7 +3,7 @@
  * still be written and synced, and nothing can be created in a removed directory.
  */
 import type { DirectoryName, FileName, InspectedFile, Inspection } from "../../../core/actor.ts";
-import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
+import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
 import { FileLedger, isRecorded } from "../../../core/storage/lost-files/ledger.ts";
 import type { DiskFile } from "./file-image.ts";
 

@@ -3,8 +3,8 @@ import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from ".
 import { ByteArena } from "../../../core/base/arena.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
-import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
-import { TEMPORARY_LOG } from "../../../core/storage/staged-log.ts";
+import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
+import { TEMPORARY_LOG } from "../../../core/storage/log/staged-log.ts";
 import type { Disk, DiskRequest } from "../disk/disk.ts";
 import type { DiskVerb } from "../disk/faults.ts";
 import { formatDiskRequest } from "../disk/format.ts";

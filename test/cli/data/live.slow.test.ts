@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { verdictOn } from "../../../cli/data/inspect.ts";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
+import { intactEntries } from "../../../core/storage/log/log-scan.ts";
 import { loggedFrom } from "../../../core/storage/past/files.ts";
 import { readBackupDirectory } from "../../../net/backup/file.ts";
 import { readConfigFile } from "../../../net/config/file.ts";

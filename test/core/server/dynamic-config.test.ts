@@ -10,7 +10,7 @@ import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
 import { editStaticConfig } from "../../../core/server/static-config.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
-import { DiskRunner } from "../../../core/storage/disk-runner.ts";
+import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
 import { parsed, servers } from "../quorum/arbitraries.ts";
 
 const runner = new DiskRunner();

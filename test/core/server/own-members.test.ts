@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { packZxid as z } from "../../../core/base/zxid.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { OwnMembers } from "../../../core/server/own-members.ts";
-import { DiskRunner } from "../../../core/storage/disk-runner.ts";
+import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 

@@ -13,26 +13,26 @@ import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
 import { takeLossRequest } from "../../../core/server/loss-request.ts";
 import { Repair } from "../../../core/server/repair.ts";
-import type { DiskIo, DiskJob } from "../../../core/storage/disk-runner.ts";
-import { DiskRunner } from "../../../core/storage/disk-runner.ts";
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
+import type { DiskIo, DiskJob } from "../../../core/storage/disk/disk-runner.ts";
+import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
+import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
 import {
   finishRewrite,
   replaceKeeping,
   replaceKeepingTail,
   resetHistory,
   truncateHistory,
-} from "../../../core/storage/history-rewrite.ts";
-import { resolveLeftoverRestore } from "../../../core/storage/leftover-restore.ts";
+} from "../../../core/storage/rewrite/history-rewrite.ts";
+import { resolveLeftoverRestore } from "../../../core/storage/startup/leftover-restore.ts";
 import { rewriteLost } from "../../../core/storage/lost-files/rewrite.ts";
-import { purge } from "../../../core/storage/purge.ts";
-import { recover } from "../../../core/storage/recovery.ts";
-import { RecoveryCell } from "../../../core/storage/recovery-events.ts";
-import { markRepaired, setHistoryAside } from "../../../core/storage/repair-files.ts";
-import { salvage } from "../../../core/storage/salvage.ts";
-import { planTail } from "../../../core/storage/tail-plan.ts";
-import { cutTornTail } from "../../../core/storage/torn-tail.ts";
-import { TxnLog } from "../../../core/storage/txn-log.ts";
+import { purge } from "../../../core/storage/rewrite/purge.ts";
+import { recover } from "../../../core/storage/startup/recovery.ts";
+import { RecoveryCell } from "../../../core/storage/member/recovery-events.ts";
+import { markRepaired, setHistoryAside } from "../../../core/storage/rewrite/repair-files.ts";
+import { salvage } from "../../../core/storage/startup/salvage.ts";
+import { planTail } from "../../../core/storage/rewrite/tail-plan.ts";
+import { cutTornTail } from "../../../core/storage/log/torn-tail.ts";
+import { TxnLog } from "../../../core/storage/log/txn-log.ts";
 import { ascii } from "../../support/bytes.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { projectFiles, ROOT } from "../../support/project.ts";

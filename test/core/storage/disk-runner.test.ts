@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { DiskIo } from "../../../core/storage/disk-runner.ts";
-import { DiskRunner } from "../../../core/storage/disk-runner.ts";
-import { LOG_DIRECTORY } from "../../../core/storage/files.ts";
+import type { DiskIo } from "../../../core/storage/disk/disk-runner.ts";
+import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
+import { LOG_DIRECTORY } from "../../../core/storage/disk/files.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 

@@ -1,6 +1,6 @@
 /** Disks with given files. A name without a directory is in the `version-2` that a server would write it to. */
 import { NO_FACTS } from "../../../core/actor.ts";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
+import { intactEntries } from "../../../core/storage/log/log-scan.ts";
 import type { DiskFault } from "../../../sim/world/disk/faults.ts";
 import { ascii } from "../../support/bytes.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";

@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
-import { LINEAGE_FILE, REWRITE_NOTE, snapshotFileName, temporaryNameOf } from "../../../core/storage/files.ts";
-import { finishRewrite, replaceKeeping } from "../../../core/storage/history-rewrite.ts";
-import { parseLineage } from "../../../core/storage/lineage-file.ts";
-import { HISTORY_SET_ASIDE, logSetAside } from "../../../core/storage/set-aside.ts";
+import { LINEAGE_FILE, REWRITE_NOTE, snapshotFileName, temporaryNameOf } from "../../../core/storage/disk/files.ts";
+import { finishRewrite, replaceKeeping } from "../../../core/storage/rewrite/history-rewrite.ts";
+import { parseLineage } from "../../../core/storage/member/lineage-file.ts";
+import { HISTORY_SET_ASIDE, logSetAside } from "../../../core/storage/rewrite/set-aside.ts";
 import { ascii } from "../../support/bytes.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { logHeader } from "../../../core/storage/formats.ts";
+import { logHeader } from "../../../core/storage/disk/formats.ts";
 import { HistoryWriter, recover } from "../../support/storage-history.ts";
 
 const MARKED = "log/version-2/log.3";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { resetHistory } from "../../../core/storage/history-rewrite.ts";
-import { snapshotFileName } from "../../../core/storage/files.ts";
+import { resetHistory } from "../../../core/storage/rewrite/history-rewrite.ts";
+import { snapshotFileName } from "../../../core/storage/disk/files.ts";
 import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";

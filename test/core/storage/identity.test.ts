@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import * as identity from "../../../core/storage/identity.ts";
+import * as identity from "../../../core/storage/member/identity.ts";
 import { NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import { HistoryWriter, SESSION } from "../../support/storage-history.ts";
 

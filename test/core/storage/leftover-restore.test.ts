@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
-import { resolveLeftoverRestore } from "../../../core/storage/leftover-restore.ts";
+import { resolveLeftoverRestore } from "../../../core/storage/startup/leftover-restore.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { configWith, HistoryWriter, recover } from "../../support/storage-history.ts";
 import { diskOf } from "./disks.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { StorageError } from "../../../core/storage/disk-runner.ts";
-import { Lineage } from "../../../core/storage/lineage-file.ts";
+import { StorageError } from "../../../core/storage/disk/disk-runner.ts";
+import { Lineage } from "../../../core/storage/member/lineage-file.ts";
 import type { EventHost } from "../../support/disk-jobs.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { lineageWith } from "../../support/lineages.ts";

@@ -7,11 +7,11 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { NO_BUGS } from "../../../core/mutants.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { copyLog } from "../../../core/storage/kept-files.ts";
-import { intactEntries, valuesEnd } from "../../../core/storage/log-scan.ts";
-import { LogTail } from "../../../core/storage/log-tail.ts";
-import { planTruncation } from "../../../core/storage/truncation.ts";
-import { filledEnd, firstFilled } from "../../../core/storage/zeros.ts";
+import { copyLog } from "../../../core/storage/disk/kept-files.ts";
+import { intactEntries, valuesEnd } from "../../../core/storage/log/log-scan.ts";
+import { LogTail } from "../../../core/storage/log/log-tail.ts";
+import { planTruncation } from "../../../core/storage/rewrite/truncation.ts";
+import { filledEnd, firstFilled } from "../../../core/storage/disk/zeros.ts";
 import { generatedValue } from "../../../sim/workload/values.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import type { MemoryDisk } from "../../support/memory-disk.ts";
@@ -132,7 +132,7 @@ test("log damage: a write that is cut off at any byte is not damage", () => {
   );
 });
 
-/** The exception in core/storage/torn-tail.ts: the unwritten sectors changed the checksum only a little. */
+/** The exception in core/storage/log/torn-tail.ts: the unwritten sectors changed the checksum only a little. */
 function isSmallChange(entry: Uint8Array): boolean {
   const stored = new DataView(entry.buffer, entry.byteOffset).getUint32(4);
   const sum = adler32(entry, 12, entry.length - 1);

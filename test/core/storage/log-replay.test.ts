@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
-import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
+import { SnapshotWriter } from "../../../core/storage/snapshot/snapshot-writer.ts";
 import { NO_NODE } from "../../../core/tree/data-tree.ts";
 import { writeSnapshot } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";

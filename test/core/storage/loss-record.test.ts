@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../core/base/zxid.ts";
-import { lossUnder } from "../../../core/storage/loss-record.ts";
+import { lossUnder } from "../../../core/storage/member/loss-record.ts";
 
 const [OLD, OWN, SAME] = [z(1, 2), z(1, 5), z(1, 5)].map((zxid, time) => ({ zxid, time }));
 const after = (zxid, epoch = 1002) => [{ from: z(epoch, 0), after: zxid, id: 1 }];

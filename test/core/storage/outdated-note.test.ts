@@ -1,6 +1,11 @@
 import { expect, test } from "vitest";
-import { REWRITE_NOTE, snapshotFileName } from "../../../core/storage/files.ts";
-import { noteRestore, replaceKeeping, resetHistory, truncateHistory } from "../../../core/storage/history-rewrite.ts";
+import { REWRITE_NOTE, snapshotFileName } from "../../../core/storage/disk/files.ts";
+import {
+  noteRestore,
+  replaceKeeping,
+  resetHistory,
+  truncateHistory,
+} from "../../../core/storage/rewrite/history-rewrite.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, recover, recovered } from "../../support/storage-history.ts";

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import type { DiskIo } from "../../../core/storage/disk-runner.ts";
-import { DiskRunner } from "../../../core/storage/disk-runner.ts";
-import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
-import { directoryOf, keptSets, timeForKept } from "../../../core/storage/kept-files.ts";
-import { purge as purgeJob } from "../../../core/storage/purge.ts";
-import type { Purged } from "../../../core/storage/purge.ts";
-import { REPAIR_REQUESTED } from "../../../core/storage/repair-files.ts";
+import type { DiskIo } from "../../../core/storage/disk/disk-runner.ts";
+import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
+import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
+import { directoryOf, keptSets, timeForKept } from "../../../core/storage/disk/kept-files.ts";
+import { purge as purgeJob } from "../../../core/storage/rewrite/purge.ts";
+import type { Purged } from "../../../core/storage/rewrite/purge.ts";
+import { REPAIR_REQUESTED } from "../../../core/storage/rewrite/repair-files.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import type { Files } from "../../support/sim-storage.ts";

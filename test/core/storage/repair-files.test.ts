@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { finishRewrite } from "../../../core/storage/history-rewrite.ts";
-import { listHistory } from "../../../core/storage/listing.ts";
-import { readRemains } from "../../../core/storage/remains.ts";
-import { noteRepair, setHistoryAside, UnfinishedRepair } from "../../../core/storage/repair-files.ts";
+import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
+import { finishRewrite } from "../../../core/storage/rewrite/history-rewrite.ts";
+import { listHistory } from "../../../core/storage/disk/listing.ts";
+import { readRemains } from "../../../core/storage/startup/remains.ts";
+import { noteRepair, setHistoryAside, UnfinishedRepair } from "../../../core/storage/rewrite/repair-files.ts";
 import type { EventHost } from "../../support/disk-jobs.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { recover as recoveryJob } from "../../../core/storage/recovery.ts";
-import { salvage } from "../../../core/storage/salvage.ts";
+import { recover as recoveryJob } from "../../../core/storage/startup/recovery.ts";
+import { salvage } from "../../../core/storage/startup/salvage.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, recover, recovered, zxidsIn } from "../../support/storage-history.ts";

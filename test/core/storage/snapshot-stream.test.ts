@@ -4,8 +4,8 @@ import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from "../../../core/protocol/data.ts
 import type { Acl } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { Txn } from "../../../core/protocol/txns.ts";
-import { pathsWithoutAcl } from "../../../core/storage/missing-acls.ts";
-import { SnapshotStreamReader, SnapshotStreamWriter } from "../../../core/storage/snapshot-stream.ts";
+import { pathsWithoutAcl } from "../../../core/storage/snapshot/missing-acls.ts";
+import { SnapshotStreamReader, SnapshotStreamWriter } from "../../../core/storage/snapshot/snapshot-stream.ts";
 import { CLOSED_ACL } from "../../../core/tree/acl-cache.ts";
 import { NO_NODE } from "../../../core/tree/data-tree.ts";
 import type { StatPersisted } from "../../../core/tree/data-tree.ts";

@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { SnappyCompressor, snappyBound, snappyDecompress } from "../../../core/storage/snappy.ts";
-import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
+import { SnappyCompressor, snappyBound, snappyDecompress } from "../../../core/storage/snapshot/snappy.ts";
+import { SnapshotWriter } from "../../../core/storage/snapshot/snapshot-writer.ts";
 import { snapshotSteps } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { newTree, create, bytesOf } from "./snapshots-setup.ts";

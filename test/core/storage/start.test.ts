@@ -1,9 +1,9 @@
 /** What a start makes of a directory with unusual files. */
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { displayName } from "../../../core/storage/files.ts";
-import { directorySizes } from "../../../core/storage/listing.ts";
-import { reload } from "../../../core/storage/recovery.ts";
+import { displayName } from "../../../core/storage/disk/files.ts";
+import { directorySizes } from "../../../core/storage/disk/listing.ts";
+import { reload } from "../../../core/storage/startup/recovery.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
 import { diskOf, failing, filesOf } from "./disks.ts";

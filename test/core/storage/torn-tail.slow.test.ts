@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
+import { intactEntries } from "../../../core/storage/log/log-scan.ts";
 import type { MemoryDisk } from "../../support/memory-disk.ts";
 import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
 import { diskOf } from "./disks.ts";

@@ -1,7 +1,7 @@
 /** What truncation.test.ts and truncation.slow.test.ts share. */
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { truncateHistory } from "../../../core/storage/history-rewrite.ts";
-import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
+import { truncateHistory } from "../../../core/storage/rewrite/history-rewrite.ts";
+import { TxnLogReader } from "../../../core/storage/log/txn-log-reader.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../support/disk-jobs.ts";

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
+import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
 import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { Files } from "../../support/sim-storage.ts";

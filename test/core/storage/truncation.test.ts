@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { DamageError } from "../../../core/storage/damage.ts";
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { finishRewrite } from "../../../core/storage/history-rewrite.ts";
-import { TxnLog } from "../../../core/storage/txn-log.ts";
+import { DamageError } from "../../../core/storage/disk/damage.ts";
+import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
+import { finishRewrite } from "../../../core/storage/rewrite/history-rewrite.ts";
+import { TxnLog } from "../../../core/storage/log/txn-log.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { Files } from "../../support/sim-storage.ts";

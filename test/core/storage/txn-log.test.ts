@@ -5,10 +5,10 @@ import { adler32 } from "../../../core/base/checksums.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { NO_BUGS } from "../../../core/mutants.ts";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
-import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
-import { TxnLog } from "../../../core/storage/txn-log.ts";
-import type { TxnLogConfig } from "../../../core/storage/txn-log.ts";
+import { intactEntries } from "../../../core/storage/log/log-scan.ts";
+import { TxnLogReader } from "../../../core/storage/log/txn-log-reader.ts";
+import { TxnLog } from "../../../core/storage/log/txn-log.ts";
+import type { TxnLogConfig } from "../../../core/storage/log/txn-log.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { configWith } from "../../support/storage-history.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
-import { TEMPORARY_LOG } from "../../../core/storage/staged-log.ts";
-import { encodeLog, TxnLog } from "../../../core/storage/txn-log.ts";
+import { intactEntries } from "../../../core/storage/log/log-scan.ts";
+import { TEMPORARY_LOG } from "../../../core/storage/log/staged-log.ts";
+import { encodeLog, TxnLog } from "../../../core/storage/log/txn-log.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
 

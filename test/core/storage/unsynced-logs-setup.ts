@@ -1,7 +1,7 @@
 /** What unsynced-logs.test.ts and unsynced-logs.slow.test.ts share. */
 import type { ServerConfig } from "../../../core/config.ts";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
-import { zxidIn } from "../../../core/storage/txn-log-reader.ts";
+import { intactEntries } from "../../../core/storage/log/log-scan.ts";
+import { zxidIn } from "../../../core/storage/log/txn-log-reader.ts";
 import type { MemoryDisk } from "../../support/memory-disk.ts";
 import { configWith } from "../../support/storage-history.ts";
 

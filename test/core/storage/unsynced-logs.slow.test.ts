@@ -1,7 +1,7 @@
 /** Logs that were written with forceSync=no: large tails, and generated losses of sectors. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { TxnLog } from "../../../core/storage/txn-log.ts";
+import { TxnLog } from "../../../core/storage/log/txn-log.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { HistoryWriter, recovered, zxidsIn } from "../../support/storage-history.ts";
 import { AFTER_POWER_LOSS, SAME_BOOT, LOG_1, upTo, zero, zxidsOn } from "./unsynced-logs-setup.ts";

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Writer } from "../../../core/jute/writer.ts";
-import { SnapshotBodyReader } from "../../../core/storage/snapshot-body.ts";
+import { SnapshotBodyReader } from "../../../core/storage/snapshot/snapshot-body.ts";
 import { DataTree, NO_NODE } from "../../../core/tree/data-tree.ts";
 import { auditTree, compareTrees } from "../../support/tree-audit.ts";
 import { collidingPaths, filled, TREE_OPTIONS } from "../../support/tree-txns.ts";

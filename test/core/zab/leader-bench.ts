@@ -28,8 +28,8 @@ import {
   writePingReply,
 } from "../../../core/protocol/quorum-packets.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
-import { emptyTree } from "../../../core/storage/empty-tree.ts";
-import { SnapshotStreamReader } from "../../../core/storage/snapshot-stream.ts";
+import { emptyTree } from "../../../core/storage/snapshot/empty-tree.ts";
+import { SnapshotStreamReader } from "../../../core/storage/snapshot/snapshot-stream.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { Leader } from "../../../core/zab/leader/leader.ts";
 import { configFrom } from "../election/members.ts";

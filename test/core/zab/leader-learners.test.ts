@@ -5,7 +5,7 @@ import { EARLY_LEARNERS_MAX } from "../../../core/limits.ts";
 import { Request } from "../../../core/pipeline/request.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType, readTextData } from "../../../core/protocol/quorum-packets.ts";
-import { parseLineage } from "../../../core/storage/lineage-file.ts";
+import { parseLineage } from "../../../core/storage/member/lineage-file.ts";
 import { configOf } from "../election/members.ts";
 import { failSyncs } from "./failing-file.ts";
 import type { JoinOptions, ScriptedLearner } from "./leader-bench.ts";

@@ -12,7 +12,7 @@ import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import { PacketStream, packetName } from "../../../core/protocol/quorum-packets.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
-import type { Recovered } from "../../../core/storage/recovery.ts";
+import type { Recovered } from "../../../core/storage/startup/recovery.ts";
 import { Learner } from "../../../core/zab/learner/learner.ts";
 import { configFrom } from "../election/members.ts";
 import { RoleBench } from "./role-bench.ts";

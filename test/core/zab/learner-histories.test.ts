@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { formatZxid, packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { recover } from "../../../core/storage/recovery.ts";
+import { recover } from "../../../core/storage/startup/recovery.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { changeStored } from "../../support/lineages.ts";
 import { LearnerBench } from "./learner-bench.ts";

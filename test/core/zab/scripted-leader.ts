@@ -14,7 +14,7 @@ import {
   writeRevalidateReply,
 } from "../../../core/protocol/quorum-packets.ts";
 import type { Txn } from "../../../core/protocol/txns.ts";
-import { SnapshotStreamWriter } from "../../../core/storage/snapshot-stream.ts";
+import { SnapshotStreamWriter } from "../../../core/storage/snapshot/snapshot-stream.ts";
 import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../../core/tree/digest.ts";
 import { writeTxnEntry } from "../../support/codecs.ts";

@@ -100,7 +100,7 @@ test("each condition of an accepted loss can fail", { timeout: 300_000 }, () => 
             replace: "best && voterCopies.find(({ id }) => id === 3)",
           },
           {
-            file: "core/storage/epochs.js",
+            file: "core/storage/member/epochs.js",
             find: "Math.max(1, this.current, epochOf(last))",
             replace: "this.accepted",
           },

@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import { ClientTimeouts } from "../../../core/server/clients/timeouts.ts";
 import { PeerLifecycle } from "../../../core/server/peer/lifecycle.ts";
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { markRepaired, REPAIR_REQUESTED } from "../../../core/storage/repair-files.ts";
-import { replaceFile } from "../../../core/storage/small-file.ts";
-import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
+import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
+import { markRepaired, REPAIR_REQUESTED } from "../../../core/storage/rewrite/repair-files.ts";
+import { replaceFile } from "../../../core/storage/disk/small-file.ts";
+import { SnapshotWriter } from "../../../core/storage/snapshot/snapshot-writer.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { PartialRequest } from "../../../sim/checkers/steps/partial-request.ts";
 import { crashAt, faultAt } from "../../../sim/faults/records.ts";

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
-import { encodeLog } from "../../../core/storage/txn-log.ts";
-import { StagedLog } from "../../../core/storage/staged-log.ts";
-import { TimeRange } from "../../../core/storage/unsynced-bounds.ts";
+import { encodeLog } from "../../../core/storage/log/txn-log.ts";
+import { StagedLog } from "../../../core/storage/log/staged-log.ts";
+import { TimeRange } from "../../../core/storage/log/unsynced-bounds.ts";
 import { ambiguousHoleIn } from "../../../sim/checkers/recovery-check/holes.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { Disk, FAST_DISK } from "../../../sim/world/disk/disk.ts";

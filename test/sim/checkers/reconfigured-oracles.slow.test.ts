@@ -2,7 +2,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { Repair } from "../../../core/server/repair.ts";
-import { recover } from "../../../core/storage/recovery.ts";
+import { recover } from "../../../core/storage/startup/recovery.ts";
 import { Discovery } from "../../../core/zab/leader/discovery.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";

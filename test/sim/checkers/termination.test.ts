@@ -1,7 +1,7 @@
 /** The checkers end whatever a server does. Each case here would be an endless loop without its bound. */
 import { expect, test } from "vitest";
-import { noteRestore } from "../../../core/storage/history-rewrite.ts";
-import { RestoreWriter } from "../../../core/storage/restore-files.ts";
+import { noteRestore } from "../../../core/storage/rewrite/history-rewrite.ts";
+import { RestoreWriter } from "../../../core/storage/rewrite/restore-files.ts";
 import { RESTORES } from "../../../scenarios/restores.ts";
 import { Agreement } from "../../../sim/checkers/agreement.ts";
 import { WholeState } from "../../../sim/checkers/whole-state.ts";

@@ -1,8 +1,8 @@
 /** A wrong byte or a missing fsync is reported where it is written, without a crash or a read. */
 import { afterEach, expect, test, vi } from "vitest";
 import { JoinedMembers } from "../../../core/server/joined-members.ts";
-import { Lineage } from "../../../core/storage/lineage-file.ts";
-import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
+import { Lineage } from "../../../core/storage/member/lineage-file.ts";
+import { SnapshotWriter } from "../../../core/storage/snapshot/snapshot-writer.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { DataTree } from "../../../core/tree/data-tree.ts";
 import { RecoveryCheck } from "../../../sim/checkers/recovery-check/recovery-check.ts";

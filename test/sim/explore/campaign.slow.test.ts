@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { Actor } from "../../../core/actor.ts";
 import { setHashKey } from "../../../core/base/keyed-hash.ts";
-import { formatSpans, withSpan } from "../../../core/storage/lineage.ts";
+import { formatSpans, withSpan } from "../../../core/storage/member/lineage.ts";
 import type { Choices } from "../../../sim/explore/choices.ts";
 import type { Outcome } from "../../../sim/explore/explore-seed.ts";
 import { abortedOutcome, exploreSeed, findNondeterminism, scenarioOf } from "../../../sim/explore/explore-seed.ts";

@@ -8,7 +8,7 @@ import { FAST_DISK, runScenario, scenario } from "../../../sim/index.ts";
 import { Disk } from "../../../sim/world/disk/disk.ts";
 import { around, violationWith } from "../../support/planted-bugs.ts";
 import { runWithHistory } from "../../support/simulated.ts";
-import { EPOCH_NOT_WRITTEN } from "../../../core/storage/epochs.ts";
+import { EPOCH_NOT_WRITTEN } from "../../../core/storage/member/epochs.ts";
 import { ClientSessions } from "../../../core/server/clients/sessions.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 

@@ -6,7 +6,7 @@ import { readScenario, runScenario } from "../../../sim/index.ts";
 import type { Tie } from "../../support/ties/ties.ts";
 import { patch } from "../../support/ties/ties.ts";
 
-const COMPLETENESS = "core/storage/completeness.js";
+const COMPLETENESS = "core/storage/startup/completeness.js";
 const NEW_VOTERS = {
   file: "core/server/data-loss/acceptance.js",
   find: "|| «mayElectWithNewVoters(s)»",
@@ -39,7 +39,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // The file must not come back after a power loss.
   "start-is-killed-after-it-removes-initialize": {
-    bug: patch("F5", "core/storage/recovery.js", "«!isMarked» && !config.dbAutocreate", "false"),
+    bug: patch("F5", "core/storage/startup/recovery.js", "«!isMarked» && !config.dbAutocreate", "false"),
   },
   // Empty voters that have heard of data do not begin without it.
   "only-voter-with-data-dies-in-its-first-epoch": {
@@ -49,7 +49,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "first-snapshot-is-not-durable-when-initialize-is-removed": {
     bug: patch(
       "L2",
-      "core/storage/initialize-marker.js",
+      "core/storage/member/initialize-marker.js",
       "yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY))",
       "undefined",
     ),
@@ -65,7 +65,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: {
       violates: "D4",
       edits: [
-        { file: "core/storage/history-marks.js", find: "named === undefined", replace: "true" },
+        { file: "core/storage/member/history-marks.js", find: "named === undefined", replace: "true" },
         { file: COMPLETENESS, find: "(yield* Lineage.spansIn(io, data)).length === 0", replace: "true" },
       ],
     },
@@ -81,7 +81,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // The mark of a restore shows that the directory had a history.
   "restored-snapshot-is-the-only-file": {
-    bug: patch("D4", "core/storage/history-marks.js", "mark === undefined", "true"),
+    bug: patch("D4", "core/storage/member/history-marks.js", "mark === undefined", "true"),
   },
   "removed-directory-stalls-writes-until-next-check": {
     bug: patch("L8", "core/server/files/check.js", "«!this.isSuspended» && this.#server.log()", "false"),
@@ -114,12 +114,12 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // The salvaged tree has effects of lost txns, so a DIFF would give a lagging member another tree.
   "best-copy-ends-inside-its-snapshot": {
-    bug: patch("R5", "core/storage/lineage-file.js", "fuzzyUntil <= lastZxid", "true"),
+    bug: patch("R5", "core/storage/member/lineage-file.js", "fuzzyUntil <= lastZxid", "true"),
     reaches: "loss accepted",
   },
   // A leader whose old logs lack a whole epoch sends a SNAP.
   "diff-from-logs-with-a-removed-epoch": {
-    bug: patch("A3", "core/storage/log-tail.js", "this.hasTxnsBetween(last, zxid)", "false"),
+    bug: patch("A3", "core/storage/log/log-tail.js", "this.hasTxnsBetween(last, zxid)", "false"),
   },
   // A learner whose old logs lack a whole epoch refuses a TRUNC, and so keeps its tree.
   "trunc-over-a-removed-epoch": { reaches: "tree asked for" },
@@ -192,7 +192,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: {
       violates: "L1",
       edits: [
-        { file: "core/storage/identity.js", find: "tree.restoredAt === 0", replace: "true" },
+        { file: "core/storage/member/identity.js", find: "tree.restoredAt === 0", replace: "true" },
         { file: "core/zab/install.js", find: "theirs?.identity", replace: "undefined" },
       ],
     },
@@ -202,14 +202,14 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "kill-after-the-note-of-a-snap": {
     bug: patch(
       "F5",
-      "core/storage/history-rewrite.js",
+      "core/storage/rewrite/history-rewrite.js",
       "the note may not be durable yet.\n    «yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY))»",
       "undefined",
     ),
   },
   // A start after a kill makes the removal of a log durable before it removes more files.
   "kill-after-the-removal-of-a-log": {
-    bug: patch("F5", "core/storage/purge.js", "«files.logs.length > 0» ? [SNAPSHOT_DIRECTORY", "false"),
+    bug: patch("F5", "core/storage/rewrite/purge.js", "«files.logs.length > 0» ? [SNAPSHOT_DIRECTORY", "false"),
   },
   // An observer with an interrupted DIFF of a later epoch waits before it follows a replaced leader.
   "replaced-leader": {

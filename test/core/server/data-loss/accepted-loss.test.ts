@@ -7,7 +7,7 @@ import {
   lossRequest,
   parseCopy,
 } from "../../../../core/server/loss-request.ts";
-import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../../../core/storage/epochs.ts";
+import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../../../core/storage/member/epochs.ts";
 import { bytesOf } from "../../../support/raw-client.ts";
 import {
   AHEAD,

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../../core/base/zxid.ts";
 import { EARLY_LEARNER_HOLD, EARLY_LEARNERS_MAX } from "../../../../core/limits.ts";
-import { REPAIR_REQUESTED } from "../../../../core/storage/repair-files.ts";
+import { REPAIR_REQUESTED } from "../../../../core/storage/rewrite/repair-files.ts";
 import { ask, RawClient } from "../../../support/raw-client.ts";
 import {
   AHEAD,

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../../core/base/zxid.ts";
 import { lineageWith } from "../../../support/lineages.ts";
-import { REPAIR_REQUESTED } from "../../../../core/storage/repair-files.ts";
+import { REPAIR_REQUESTED } from "../../../../core/storage/rewrite/repair-files.ts";
 import { DiskFile } from "../../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../../support/memory-disk.ts";

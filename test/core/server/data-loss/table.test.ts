@@ -5,7 +5,7 @@ import { refusesLeaderOf } from "../../../../core/server/data-loss/own-report.ts
 import { screen } from "../../../../core/server/data-loss/screening.ts";
 import { Situation } from "../../../../core/server/data-loss/situation.ts";
 import { decideOnCheck, decideOnMessage } from "../../../../core/server/data-loss/table.ts";
-import { stateAfter } from "../../../../core/storage/recovery-events.ts";
+import { stateAfter } from "../../../../core/storage/member/recovery-events.ts";
 import { AHEAD, damaged, EMPTIED, intact, LAST, leading, NEW, NO_DATA, OURS } from "../member-bench.ts";
 import {
   SPANS,

@@ -1,6 +1,6 @@
 /** What an accepted loss gives up is set aside, where no purge removes it. */
 import { expect, test } from "vitest";
-import { HISTORY_SET_ASIDE } from "../../../../core/storage/set-aside.ts";
+import { HISTORY_SET_ASIDE } from "../../../../core/storage/rewrite/set-aside.ts";
 import type { Scenario } from "../../../../sim/index.ts";
 import { scenario } from "../../../../sim/index.ts";
 import type { ProcedureStep } from "../../../../sim/scenario/procedure.ts";

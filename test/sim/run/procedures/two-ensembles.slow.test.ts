@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { PeerRoleHost } from "../../../../core/server/peer/role-host.ts";
 import { PeerElectionHost } from "../../../../core/server/peer/election-host.ts";
-import { RecoveryCell } from "../../../../core/storage/recovery-events.ts";
+import { RecoveryCell } from "../../../../core/storage/member/recovery-events.ts";
 import { PROCEDURES } from "../../../../scenarios/procedures.ts";
 import { crashAt } from "../../../../sim/faults/records.ts";
 import type { Scenario } from "../../../../sim/index.ts";

@@ -1,0 +1,57 @@
+/** Recognizes a log directory that may only lack its mount: it has none of the logs that dataDir shows. */
+import type { FileName, Millis } from "../../actor.ts";
+import type { Zxid } from "../../base/zxid.ts";
+import type { DamageError } from "../disk/damage.ts";
+import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
+import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
+import type { Mark } from "../member/history-marks.ts";
+import { marksIn, UnmetMarks } from "../member/history-marks.ts";
+import type { HistoryFiles } from "../disk/listing.ts";
+import { entriesOf, listHistory } from "../disk/listing.ts";
+
+export interface AbsentLogs {
+  /** They went at least this far. */
+  readonly reached: Zxid;
+  /** The logs that are there instead. An earlier run without the mount leaves some, which the snapshot has superseded. */
+  readonly superseded: readonly FileName[];
+}
+
+/** `damage` is why the start has refused these files. */
+export function* findAbsentLogs(io: DiskIo, files: HistoryFiles, damage: DamageError): DiskJob<AbsentLogs | undefined> {
+  const { logs } = files;
+  const [snapshot] = files.snapshots;
+  if (snapshot === undefined) return undefined;
+  const endsWithSnapshot = damage instanceof UnmetMarks && damage.surviving === snapshot.zxid;
+  if (logs.length > 0 && !endsWithSnapshot) return undefined;
+  const marks = marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))));
+  if (!showsLog(marks, snapshot.zxid)) return undefined;
+  return { reached: Math.max(...marks.map(({ zxid }) => zxid)) as Zxid, superseded: logs.map(({ file }) => file) };
+}
+
+function showsLog(marks: readonly Mark[], newestSnapshot: number): boolean {
+  return marks.some(({ zxid, isOfLog }) => isOfLog || zxid > newestSnapshot);
+}
+
+/**
+ * For an interrupted TRUNC to `zxid`, which may have removed the marks. If `zxid` is the start of an epoch, a snapshot
+ * alone would pass for the history up to there. A TRUNC that has taken every log leaves them as kept files of its `time`.
+ */
+export function* lacksLogsToTruncate(io: DiskIo, files: HistoryFiles, zxid: Zxid, time: Millis): DiskJob<boolean> {
+  if (files.logs.length > 0 || files.snapshots.some((snapshot) => snapshot.zxid === zxid)) return false;
+  const entries = entriesOf(yield* io.must(io.cx.list(LOG_DIRECTORY)));
+  return !entries.some(({ name }) => name.startsWith(`truncated-${time}-log.`));
+}
+
+/** For an interrupted SNAP that sets the old logs aside. If they stayed, a start would replay them on another history. */
+export function* lacksLogsToSetAside(io: DiskIo, { logs, snapshots }: HistoryFiles): DiskJob<boolean> {
+  if (logs.length > 0) return false;
+  // The marks are removed before the first log is moved.
+  return showsLog(marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)))), snapshots[0]?.zxid ?? 0);
+}
+
+/** Whether a log has appeared since the start. */
+export function* haveLogsAppeared(io: DiskIo, { superseded }: AbsentLogs): DiskJob<boolean> {
+  const { logs } = yield* listHistory(io);
+  const known = new Set(superseded);
+  return logs.some(({ file }) => !known.has(file));
+}
