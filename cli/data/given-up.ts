@@ -34,7 +34,7 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   const failure = runJobReadOnly(config, (io) => lineage.load(io, { lastZxid: ZXID_ZERO }));
   if (failure instanceof StorageError) throw failure;
   const named = copy && lastTxnAt(lineage.spans, copy.zxid);
-  const isForeign = copy !== undefined && (copy.ensemble !== (lineage.identity?.id ?? 0) || lineage.isOther);
+  const isForeign = copy !== undefined && (copy.ensemble !== (lineage.identity?.id ?? 0) || lineage.isGivenUp);
   const [snapshot] = historyOf(config).snapshots;
   const epoch = epochOf(Math.max(logs.at(-1)?.zxid ?? 0, snapshot?.zxid ?? 0) as Zxid);
   // Two sides that took writes while apart have used the same zxids.

@@ -94,7 +94,7 @@ export interface Standing {
   readonly lacksHistory: boolean;
   readonly lastZxid: Zxid;
   /** Its files are intact, but their history has diverged from a leader's. */
-  readonly isOther: boolean;
+  readonly isGivenUp: boolean;
   /** It is configured to go on from the best remaining copy if a quorum loses data (`recoverFromBestCopy`). */
   readonly recoversUnattended: boolean;
   /** Its operator accepts a loss of data if the best remaining copy reaches this zxid. -1 otherwise. */
@@ -146,8 +146,8 @@ export function writeWithReport(w: Writer, message: Uint8Array, report: MemberRe
   w.int(report.joined.length);
   for (const id of report.joined) w.long(id);
   if (report.standing !== undefined) {
-    const { lacksHistory, isOther, recoversUnattended, lastZxid, acceptsLossAfter, servedSpanId } = report.standing;
-    for (const flag of [lacksHistory, isOther, recoversUnattended]) w.boolean(flag);
+    const { lacksHistory, isGivenUp, recoversUnattended, lastZxid, acceptsLossAfter, servedSpanId } = report.standing;
+    for (const flag of [lacksHistory, isGivenUp, recoversUnattended]) w.boolean(flag);
     w.long(lastZxid);
     w.long(acceptsLossAfter);
     w.int(servedSpanId);
@@ -177,7 +177,7 @@ function readReport(r: Reader): MemberReport | undefined {
   if (r.remaining < STANDING_BYTES) return report;
   const standing: Writable<Standing> = {
     lacksHistory: r.boolean(),
-    isOther: r.boolean(),
+    isGivenUp: r.boolean(),
     recoversUnattended: r.boolean(),
     lastZxid: r.zxid(),
     acceptsLossAfter: r.zxid(),

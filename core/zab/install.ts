@@ -82,7 +82,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   const { tree, sessions, fuzzyEnd, theirs, epoch = Infinity } = received;
   const keeping = host.holdsBackup === true ? "aside" : received.keeping;
   const zxid = tree.lastProcessedZxid;
-  const isDamaged = repair.isNeeded && keeping === undefined && !(bugs.otherHistoryDeleted && lineage.isOther);
+  const isDamaged = repair.isNeeded && keeping === undefined && !(bugs.otherHistoryDeleted && lineage.isGivenUp);
   const writer = new SnapshotWriter(tree, sessions, zxid, config, bugs);
   if (!bugs.snapFuzzinessUnrecorded) writer.fuzzyEnd = fuzzyEnd;
   const fuzzyUntil = fuzzyEnd === "unknown" ? FUZZY_END_UNKNOWN : fuzzyEnd?.zxid;
@@ -122,7 +122,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     if (how === "aside") stats.count("histories_set_aside");
     // A diverged server with a higher epoch than the leader's (an observer: no leader steps down for it) resets its
     // epochs. If it later became a voter, it would otherwise win elections with any data.
-    if (lineage.isOther && host.epochs.current > epoch) yield* host.epochs.restart(io, zxid, epoch);
+    if (lineage.isGivenUp && host.epochs.current > epoch) yield* host.epochs.restart(io, zxid, epoch);
   }
   // An interrupted repair has turned the history into kept files, and the ensemble has accepted a loss since.
   const { current } = host.epochs;

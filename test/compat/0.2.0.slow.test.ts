@@ -99,7 +99,7 @@ test.each([
   [
     "member-noted-other",
     {
-      isOther: true,
+      isGivenUp: true,
       seededEpoch: undefined,
       spans: [
         { from: z(1, 0), after: 0, id: 0x823ca450 },
@@ -108,7 +108,7 @@ test.each([
       ],
     },
   ],
-  ["clone-seeded", { identity: undefined, isOther: false, seededEpoch: 2, spans: [] }],
+  ["clone-seeded", { identity: undefined, isGivenUp: false, seededEpoch: 2, spans: [] }],
 ])("the file lineage that 0.2.0 wrote in %s is read with every field", (name, fields) => {
   const lineage = new Lineage();
   runJob(release.diskOf(name), (io) => lineage.load(io, { lastZxid: z(3, 5) }));

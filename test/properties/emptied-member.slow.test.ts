@@ -59,7 +59,7 @@ test("once it has given its history up, no power loss takes the saved tree", () 
   const property = fc.property(settings, fc.nat(300), (given, delay) => {
     const { world, old } = stranded(given);
     world.remove(old);
-    world.until(() => old.actor.roleHost.lineage.isOther);
+    world.until(() => old.actor.roleHost.lineage.isGivenUp);
     world.pass(delay);
     world.ensemble.crash(old.name, "nothing");
     old.start();

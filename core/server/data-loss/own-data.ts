@@ -49,7 +49,7 @@ export function readOwnData(
   joined: readonly number[],
   bugs: Bugs,
 ): OwnData {
-  const { identity, spans, isOther: isGivenUp, seededEpoch, salvagedTo } = lineage;
+  const { identity, spans, isGivenUp, seededEpoch, salvagedTo } = lineage;
   const { accepted: acceptedEpoch, current: currentEpoch } = epochs;
   const { surviving } = repair;
   const history = decodeHistory({ currentEpoch, seededEpoch, lastZxid: tree.lastProcessedZxid, surviving });

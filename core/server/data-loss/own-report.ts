@@ -24,7 +24,7 @@ export function reportOf(member: Member): OwnReport {
   const standing = {
     lacksHistory: state.damage !== undefined || !data.isLoaded || isHeld(member),
     lastZxid,
-    isOther: data.isGivenUp,
+    isGivenUp: data.isGivenUp,
     recoversUnattended: member.recoverFromBestCopy,
     acceptsLossAfter: state.command?.copy.zxid ?? ZXID_NONE,
     servedSpanId: (servesTxns && spanOf(spans, packZxid(data.currentEpoch, 0))?.id) || 0,

@@ -104,7 +104,7 @@ export function decodePeer(id: number, n: Notification): Peer {
 /** For a message's configuration, which the election handles before the message itself. */
 export function decodeProvenance(n: Notification | undefined): Provenance {
   const standing = n?.report?.standing;
-  return { isGivenUp: standing?.isOther === true, ensemble: standing?.ensemble };
+  return { isGivenUp: standing?.isGivenUp === true, ensemble: standing?.ensemble };
 }
 
 /** This member as the others see it. */
@@ -162,7 +162,7 @@ function decodeEpochs({ acceptedEpoch, currentEpoch, joined, standing }: MemberR
 }
 
 function copyInReport(id: number, { currentEpoch }: MemberReport, standing: Standing): Copy {
-  const { lastZxid, lacksHistory, isOther: isGivenUp, missingLogs } = standing;
+  const { lastZxid, lacksHistory, isGivenUp, missingLogs } = standing;
   return {
     id,
     isIntact: !lacksHistory,

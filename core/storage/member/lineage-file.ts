@@ -63,8 +63,8 @@ export class Lineage implements SharedLineage {
   get loss(): LossRecord | undefined {
     return this.#recovery.stored.loss;
   }
-  get isOther(): boolean {
-    return this.#recovery.stored.isOther;
+  get isGivenUp(): boolean {
+    return this.#recovery.stored.isGivenUp;
   }
   get openChoice(): OpenChoice | undefined {
     return this.#recovery.stored.openChoice;
@@ -209,7 +209,7 @@ export class Lineage implements SharedLineage {
 
 function formatStored(stored: StoredState): string {
   const seeded = stored.seededEpoch === undefined ? "" : `seeded ${stored.seededEpoch.toString(16)}\n`;
-  const other = stored.isOther ? "other\n" : "";
+  const other = stored.isGivenUp ? "other\n" : "";
   const salvaged = stored.salvagedTo === undefined ? "" : `salvaged ${zxidHex(stored.salvagedTo)}\n`;
   const logs = stored.areLogsAwaited ? "awaits logs\n" : "";
   return `version 1\n${seeded}${other}${salvaged}${logs}${formatChoice(stored.openChoice)}${formatLineage(stored)}`;
@@ -221,7 +221,7 @@ function parseStored(text: string): StoredState {
     spans,
     identity,
     loss,
-    isOther: /^other$/m.test(text),
+    isGivenUp: /^other$/m.test(text),
     openChoice: parseChoice(text),
     seededEpoch: parseZxidHex(/^seeded (.*)$/m.exec(text)?.[1] ?? ""),
     salvagedTo: parseZxidHex(/^salvaged (.*)$/m.exec(text)?.[1] ?? ""),

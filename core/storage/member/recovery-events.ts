@@ -118,14 +118,14 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { stored: { ...WITHOUT_SPANS, ...unknown, seededEpoch: event.seededEpoch } });
     }
     case "runStandalone":
-      return changed(state, { stored: { isOther: false } });
+      return changed(state, { stored: { isGivenUp: false } });
     case "start": {
       const { isAlone, startedEmpty, hasAdopted, hold } = event;
-      const isGivenUp = state.stored.isOther && !isAlone;
+      const isGivenUp = state.stored.isGivenUp && !isAlone;
       const damage = state.memory.damage ?? (isGivenUp ? "an earlier run found that" : undefined);
       const lacksPromises = damage !== undefined && !hasAdopted;
       return changed(state, {
-        stored: isAlone ? { isOther: false, openChoice: undefined } : undefined,
+        stored: isAlone ? { isGivenUp: false, openChoice: undefined } : undefined,
         memory: { damage, startedEmpty, hold, step: lacksPromises ? "asking" : "ready" },
       });
     }
@@ -139,7 +139,7 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { memory: { damage: event.damage, step: event.isSeeded ? "asking" : "unnoted" } });
     case "giveUp":
       return changed(state, {
-        stored: { isOther: true, openChoice: undefined },
+        stored: { isGivenUp: true, openChoice: undefined },
         memory: { damage: state.memory.damage ?? event.evidence, step: "unnoted" },
       });
     case "awaitChoice":
@@ -173,7 +173,7 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       // With nothing left, its ensemble begins anew.
       const origin = event.last <= 0 ? { identity: undefined, spans: [] } : {};
       const salvagedTo = Math.max(event.last, 0) as Zxid;
-      return changed(withoutWaits(state), { stored: { ...origin, isOther: false, salvagedTo } });
+      return changed(withoutWaits(state), { stored: { ...origin, isGivenUp: false, salvagedTo } });
     }
     case "finishSalvage":
       return changed(state, { memory: { damage: undefined } });
@@ -211,7 +211,7 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
 }
 
 /** What was decided about a history ends with its spans. */
-const WITHOUT_SPANS: Partial<StoredState> = { spans: [], isOther: false, openChoice: undefined };
+const WITHOUT_SPANS: Partial<StoredState> = { spans: [], isGivenUp: false, openChoice: undefined };
 
 /** The member has a history to go on with. */
 function withoutWaits(state: RecoveryState): RecoveryState {

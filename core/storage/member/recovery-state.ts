@@ -22,7 +22,7 @@ export interface SharedLineage {
 export interface StoredState extends SharedLineage {
   readonly loss: LossRecord | undefined;
   /** This history is given up for another. This server does not vote until it has a leader's. */
-  readonly isOther: boolean;
+  readonly isGivenUp: boolean;
   /** It ends when this server leads, follows, or gives its history up. */
   readonly openChoice: OpenChoice | undefined;
   /** Set if data of this epoch was copied in ("seeded") without epoch files, and no leader has been followed since. */
@@ -100,7 +100,7 @@ export const NOTHING_STORED: StoredState = {
   spans: [],
   identity: undefined,
   loss: undefined,
-  isOther: false,
+  isGivenUp: false,
   openChoice: undefined,
   seededEpoch: undefined,
   salvagedTo: undefined,

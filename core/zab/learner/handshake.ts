@@ -29,7 +29,7 @@ export function introduce(out: Writer, host: RoleHost, isObserver: boolean): voi
     serverId: host.myId,
     protocolVersion: PROTOCOL_VERSION,
     // A leader refuses a newer configuration, but that of a history which is given up goes with it.
-    configVersion: host.lineage.isOther ? ZXID_ZERO : host.view.current.version,
+    configVersion: host.lineage.isGivenUp ? ZXID_ZERO : host.view.current.version,
     isVivarium: true,
     takesExtensions: true,
     takesLineage: true,
@@ -75,8 +75,8 @@ export function answerEpoch(
     return { refused: `the leader's epoch ${epoch} is over: this server has accepted epoch ${accepted}` };
   }
   // A server with damaged data may have lost the reconfig that made it a voter. It acknowledged nothing after its
-  // currentEpoch, so it refuses any earlier leader, unless its history has diverged anyway (`isOther`).
-  if (epoch < epochs.current && host.repair.isNeeded && !host.lineage.isOther && host.config.reconfigEnabled) {
+  // currentEpoch, so it refuses any earlier leader, unless its history has diverged anyway (`isGivenUp`).
+  if (epoch < epochs.current && host.repair.isNeeded && !host.lineage.isGivenUp && host.config.reconfigEnabled) {
     return { refused: `the leader's epoch ${epoch} is too old to repair a history of epoch ${epochs.current}` };
   }
   if (epoch <= accepted) {

@@ -45,7 +45,7 @@ export class OwnHistory {
     const { lineage, epochs, state } = this.#host;
     const last = state.tree.lastProcessedZxid;
     // An interrupted DIFF leaves txns of a later epoch than the current one.
-    if (epoch >= Math.max(epochs.current, epochOf(last)) || zxid >= last || lineage.isOther) return undefined;
+    if (epoch >= Math.max(epochs.current, epochOf(last)) || zxid >= last || lineage.isGivenUp) return undefined;
     const since = lineage.doubt(epoch, now);
     if (now - since > patience) return undefined;
     return `the leader of epoch ${epoch} lacks ${formatZxid(last)}, and may have been replaced`;
@@ -92,7 +92,7 @@ export class OwnHistory {
     const { lineage, state } = this.#host;
     const { tree, bugs } = state;
     if (bugs.otherHistoryDeleted) return () => undefined;
-    if (lineage.isOther) return () => "aside";
+    if (lineage.isGivenUp) return () => "aside";
     const last = lastTxnAt(lineage.spans, tree.lastProcessedZxid);
     const isOtherEnsemble = origin !== undefined && this.#host.isOfOtherEnsemble(origin);
     if (tree.lastProcessedZxid < 0 && !isOtherEnsemble)

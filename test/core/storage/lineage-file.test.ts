@@ -20,9 +20,9 @@ test.each([
 });
 
 const OWN = { identity: { id: 7, beganEmpty: false, since: 9 }, spans: [{ from: 2 ** 32, after: 0, id: 5 }] };
-const NONE = { identity: undefined, spans: [], seededEpoch: undefined, isOther: false };
+const NONE = { identity: undefined, spans: [], seededEpoch: undefined, isGivenUp: false };
 const source = diskOf();
-runJob(source, (io) => lineageWith({ ...OWN, isOther: true }).write(io));
+runJob(source, (io) => lineageWith({ ...OWN, isGivenUp: true }).write(io));
 const STORED = { lineage: source.text("lineage")!, currentEpoch: "1" };
 
 function loaded(disk: EventHost, lastZxid = 0): Lineage {
@@ -32,7 +32,7 @@ function loaded(disk: EventHost, lastZxid = 0): Lineage {
 }
 
 test.each([
-  ["its own file", STORED, 2 ** 32, { ...OWN, isOther: true }],
+  ["its own file", STORED, 2 ** 32, { ...OWN, isGivenUp: true }],
   ["a changed file", { ...STORED, lineage: STORED.lineage.replace("7", "8") }, 2 ** 32, NONE],
   ["an oversized file", { ...STORED, lineage: "x".repeat(5000) }, 2 ** 32, NONE],
   ["a file whose data is gone", { lineage: STORED.lineage }, 0, NONE],
@@ -55,7 +55,7 @@ test("lineage: after an accepted loss the ensemble stays the same, unless no txn
   const disk = diskOf(STORED);
   const lineage = loaded(disk);
   runJob(disk, (io) => lineage.resume(io, 2 ** 32 + 1));
-  expect(loaded(disk)).toMatchObject({ ...OWN, isOther: false });
+  expect(loaded(disk)).toMatchObject({ ...OWN, isGivenUp: false });
   runJob(disk, (io) => lineage.resume(io, 0));
   expect(loaded(disk)).toMatchObject(NONE);
   // A server that found no data at all has the zxid -1.

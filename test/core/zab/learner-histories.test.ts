@@ -153,7 +153,7 @@ test("an observer that takes a SNAP of another history archives its files and ad
   asked(bench, 6).say(new History(6).fill(2, "/mine").snap(), newLeader(6));
   bench.run();
   betweenRoles(bench);
-  changeStored(bench.recovery, { isOther: true });
+  changeStored(bench.recovery, { isGivenUp: true });
   asked(bench, 2).say(new History(1).fill(3, "/theirs").snap(), newLeader(2));
   bench.run();
   bench.restart(true);

@@ -52,7 +52,7 @@ const oldFile = (bench: LearnerBench) => bench.write("log/version-2/damaged-1-lo
 const LOSS = encodeUtf8("span 100000000 0 9\nspan 3ea00000000 100000002 5\n");
 const DROPPED = encodeUtf8("span 100000000 0 9\nspan 200000000 100000001 5\n");
 const damage = (bench: LearnerBench) => bench.recovery.apply({ does: "findDamage", damage: "damaged" });
-const giveUp = (bench: LearnerBench) => changeStored(bench.recovery, { isOther: true });
+const giveUp = (bench: LearnerBench) => changeStored(bench.recovery, { isGivenUp: true });
 const acceptLoss = (bench: LearnerBench) =>
   bench.recovery.apply({ does: "castProxyVote", vote: { leader: 3, zxid: z("1:2"), peerEpoch: 1 } });
 

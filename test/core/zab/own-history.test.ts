@@ -12,7 +12,7 @@ const span = (epoch: number, after: string, id = epoch) => ({ from: z(`${epoch}:
 const FIRST = span(1, "0:0");
 const then = (epoch: number, after = "1:5", id = epoch) => [FIRST, span(epoch, after, id)];
 const DEFAULTS = { spans: [FIRST], last: "1:5", nodes: 5, prefix: "/n", epoch: 1, digests: true, reached: "" };
-type Server = Partial<typeof DEFAULTS & Record<"hasServed" | "isOther" | "isForeign" | "isApache", boolean>>;
+type Server = Partial<typeof DEFAULTS & Record<"hasServed" | "isGivenUp" | "isForeign" | "isApache", boolean>>;
 
 function treeOf(server: Server) {
   const { nodes, prefix, last } = { ...DEFAULTS, ...server };
@@ -21,11 +21,11 @@ function treeOf(server: Server) {
 
 /** With `reached`, its files are damaged, and can be read up to that zxid. */
 function ownHistory(server: Server): OwnHistory {
-  const { spans, epoch, digests, reached, hasServed, isOther, isForeign } = { ...DEFAULTS, ...server };
+  const { spans, epoch, digests, reached, hasServed, isGivenUp, isForeign } = { ...DEFAULTS, ...server };
   const tree = reached ? Object.assign(new History().tree, { lastProcessedZxid: -1 }) : treeOf(server);
   return new OwnHistory({
     epochs: { current: epoch },
-    lineage: Object.defineProperty(lineageWith({ spans, isOther }), "hasServed", { value: hasServed }),
+    lineage: Object.defineProperty(lineageWith({ spans, isGivenUp }), "hasServed", { value: hasServed }),
     state: { tree, bugs: NO_BUGS, config: { digestEnabled: digests } },
     repair: { remains: reached ? { reached: z(reached), oldestNode: oldestNode(treeOf(server)) } : undefined },
     isOfOtherEnsemble: ({ id }: { id: number }) => id !== (isForeign ? 2 : 1),
@@ -57,7 +57,7 @@ test.each<[string, Server, Server, string, string]>([
   ["has a writer for its unrecorded epoch", UPGRADED, {}, "SNAP", "after 1:5"],
   ["has no writer either", UPGRADED, UPGRADED, "DIFF", "after 1:5"],
   ["has no writer and no digests", { ...UPGRADED, digests: false, hasServed: true }, UPGRADED, "SNAP", "after 1:5"],
-  ["replaces a history that was given up", { isOther: true }, {}, "proven DIFF", "aside"],
+  ["replaces a history that was given up", { isGivenUp: true }, {}, "proven DIFF", "aside"],
   ["is Apache's", {}, APACHE, "DIFF", "after 1:5"],
   ["is Apache's, without digests", { digests: false }, APACHE, "SNAP", "after 1:5"],
   ["is Apache's, and followed before", { digests: false, hasServed: true }, APACHE, "DIFF", "after 1:5"],
@@ -100,7 +100,7 @@ test.each<[string, Server, string, boolean]>([
   ["that lacks its txns", { epoch: 3 }, "1:4", true],
   ["that lacks the txns of an interrupted DIFF", { last: "3:1" }, "1:5", true],
   ["that has its txns", { epoch: 3 }, "1:5", false],
-  ["that replaces a history that was given up", { epoch: 3, isOther: true }, "1:4", false],
+  ["that replaces a history that was given up", { epoch: 3, isGivenUp: true }, "1:4", false],
 ])("whether a non-voter waits until a leader of an earlier epoch %s may be replaced", (_, mine, zxid, waits) => {
   const own = ownHistory(mine);
   const isDoubted = (now: number, epoch: number): boolean => own.whyDoubted(now, epoch, z(zxid), 100) !== undefined;

@@ -39,7 +39,7 @@ const SOURCES: Record<string, { file: string; text: string } | string> = {
   "MemberReport.acceptedEpoch,currentEpoch": notification("a report has durable epochs"),
   "MemberReport.joined": rule("checkers/repairs")('"R4"'),
   "MemberReport.standing Standing.lacksHistory,lastZxid": notification("reports its own history"),
-  "Standing.isOther,recoversUnattended,acceptsLossAfter,servedSpanId,ensemble EnsembleReport.id,beganEmpty,since,spanIds,hasData,acceptedId,isFork":
+  "Standing.isGivenUp,recoversUnattended,acceptsLossAfter,servedSpanId,ensemble EnsembleReport.id,beganEmpty,since,spanIds,hasData,acceptedId,isFork":
     "They matter only where an operator has made two histories, and the ids are random. H1 to H6 check what servers decide from them.",
   "Standing.missingLogs MissingLogs.reached,areAwaited":
     "They matter only after a quorum has lost data. R5 and H4 check what servers decide from them.",

@@ -25,7 +25,7 @@ import {
 } from "../member-bench.ts";
 
 const [OLD, BEST] = [intact(LAST), intact(AHEAD)];
-const GIVEN_UP = damaged(z(1, 20), { isOther: true });
+const GIVEN_UP = damaged(z(1, 20), { isGivenUp: true });
 const UNREADABLE = damaged(0);
 const THEIRS = { ...OURS, id: 0xb, since: 2000, spanIds: [7] };
 
@@ -171,10 +171,10 @@ test.each([
   ["the other side", rival({ acceptsLossAfter: AHEAD }, 0xb), true],
   ["this side", rival({ acceptsLossAfter: LAST }, 0xa), false],
   ["an empty start, which names no ensemble", rival({ acceptsLossAfter: 0 }), false],
-])("beside another ensemble, a member gives its history up only for a choice: %s", (_, said, isOther) => {
+])("beside another ensemble, a member gives its history up only for a choice: %s", (_, said, isGivenUp) => {
   const bench = withData().meet(said, rival({ state: leading }));
-  expect([bench.says.isOther, bench.member.waiting?.kind === "ensemble"]).toEqual([isOther, !isOther]);
-  expect(bench.boot().meet(intact(AHEAD, { ensemble: THEIRS })).says.isOther).toBe(isOther);
+  expect([bench.says.isGivenUp, bench.member.waiting?.kind === "ensemble"]).toEqual([isGivenUp, !isGivenUp]);
+  expect(bench.boot().meet(intact(AHEAD, { ensemble: THEIRS })).says.isGivenUp).toBe(isGivenUp);
 });
 
 test("between two ensembles a request has to name a copy, and the wait is logged again only after 30 s", () => {
@@ -185,8 +185,8 @@ test("between two ensembles a request has to name a copy, and the wait is logged
   expect(lines()).toBe(1);
   for (let i = 0; i < 43; i++) bench.meet(rival({ lastZxid: AHEAD + 1 }));
   expect(lines()).toBe(2);
-  expect([bench.acceptLoss("b:0x10000000a"), bench.says.isOther]).toEqual(["taken", true]);
-  expect(bench.boot().meet(rival()).says.isOther, "the choice is stored without a further message").toBe(true);
+  expect([bench.acceptLoss("b:0x10000000a"), bench.says.isGivenUp]).toEqual(["taken", true]);
+  expect(bench.boot().meet(rival()).says.isGivenUp, "the choice is stored without a further message").toBe(true);
 });
 
 test("the outcome of a request is done only when the member serves, and the other side has given its data up", () => {
@@ -195,7 +195,7 @@ test("the outcome of a request is done only when the member serves, and the othe
   expect(outcome()).toBe("not done: the member has restarted, and no longer has the request");
   expect(bench.acceptLoss("a:0x100000003")).toBe("taken");
   expect(outcome()).toBe("pending: server 2 still has the other side's data");
-  expect(bench.meet(rival({ isOther: true })).acceptLoss("outcome")).toBe("done");
+  expect(bench.meet(rival({ isGivenUp: true })).acceptLoss("outcome")).toBe("done");
   bench.pass(60_000);
   expect(outcome()).toBe("unread");
   const waiting = emptied().meet(BEST, EMPTIED);
@@ -253,8 +253,8 @@ test("a request whose wait ends while it is being answered does not stay to acce
   bench.diskHeld = true;
   bench.pass(100);
   while (!bench.files.has(ACCEPT_LOSS_ANSWER)) bench.completeDisk();
-  bench.meet(rival({ isOther: true })).releaseDisk();
-  expect(bench.meet(rival({ isOther: true })).says.acceptsLossAfter).toBe(-1);
+  bench.meet(rival({ isGivenUp: true })).releaseDisk();
+  expect(bench.meet(rival({ isGivenUp: true })).says.acceptsLossAfter).toBe(-1);
 });
 
 test("a vote for the best copy elects no leader once a better copy has appeared", () => {
@@ -277,14 +277,18 @@ test("a member that has salvaged its data and leads reports that the request is 
 test("a member that begins to serve still offers the choice of the other ensemble, and gives way to it", () => {
   const bench = withData("1 2 3", PATIENT).meet(undefined, rival()).electedBy(2);
   expect([bench.member.serving, bench.member.waiting?.kind]).toEqual([true, "ensemble"]);
-  expect([bench.acceptLoss("b:0x100000009"), bench.member.serving, bench.says.isOther]).toEqual(["taken", false, true]);
+  expect([bench.acceptLoss("b:0x100000009"), bench.member.serving, bench.says.isGivenUp]).toEqual([
+    "taken",
+    false,
+    true,
+  ]);
 });
 
 test("a request that a member has heard of before it served accepts no later loss", () => {
   const bench = withData();
   bench.meet(undefined, { ...EMPTIED, ensemble: { ...NO_DATA, acceptedId: 0xb }, acceptsLossAfter: AHEAD });
   expect(bench.electedBy(2).member.serving).toBe(true);
-  expect(bench.hear(2, rival()).says.isOther).toBe(false);
+  expect(bench.hear(2, rival()).says.isGivenUp).toBe(false);
 });
 
 test("a member keeps asking another ensemble, which only answers, so that its advice knows of new writes there", () => {

@@ -189,7 +189,7 @@ test.each([
     "has txns of a later epoch of its own",
     [{ ...SEEDED, currentEpoch: 5, acceptedEpoch: 1 }, intact(z(1, 1))],
   ],
-  ["votes", "has given up txns of a later epoch", [{ ...SEEDED, isOther: true }, intact(z(1, 1))]],
+  ["votes", "has given up txns of a later epoch", [{ ...SEEDED, isGivenUp: true }, intact(z(1, 1))]],
   ["votes", "was given txns of a later epoch, while the others are no quorum", [SEEDED]],
 ])("a member with a history %s beside a voter that %s", (verb, _, others) => {
   expect(withData().meet(...others).votesFor).toBe(verb === "votes" ? 1 : 0);
@@ -219,7 +219,7 @@ test.each([
 test.each([
   ["adopted", "its own ensemble", OURS, {}, true, "1 2 3 4"],
   ["ignored", "its own ensemble, without reconfigEnabled", OURS, {}, false, "1 2 3"],
-  ["ignored", "a history that was given up", OURS, { isOther: true }, true, "1 2 3"],
+  ["ignored", "a history that was given up", OURS, { isGivenUp: true }, true, "1 2 3"],
   ["ignored", "another ensemble", { ...OURS, id: 0xb, spanIds: [] }, {}, true, "1 2 3"],
 ])(
   "a later configuration in a vote is %s if it is from a member of %s",
@@ -251,8 +251,8 @@ test("a member without a quorum refuses a restore", () => {
 });
 
 test.each([
-  ["data", withData, { isOther: false, ensemble: { isFork: true } }],
-  ["only sessions", sessionsOnly, { isOther: true }],
+  ["data", withData, { isGivenUp: false, ensemble: { isFork: true } }],
+  ["only sessions", sessionsOnly, { isGivenUp: true }],
 ])(
   "beside a quorum that has used its epoch under another leader, a member waits only if it has data: %s",
   (_, start, says) => {
@@ -326,7 +326,7 @@ test.each([
   const bench = withData().meet(SEEDED, intact(LAST)).boot();
   const spanIds = [...(isOwn ? bench.member.lineage.spans.map(({ id }) => id) : []), 77];
   expect(
-    bench.meet(...led({ currentEpoch: 1005, ensemble: { ...OURS, id: 9, beganEmpty: false, spanIds } })).says.isOther,
+    bench.meet(...led({ currentEpoch: 1005, ensemble: { ...OURS, id: 9, beganEmpty: false, spanIds } })).says.isGivenUp,
   ).toBe(!isOwn);
 });
 
@@ -352,7 +352,7 @@ test("a seeded member that has given its history up still collects its promises 
     .boot("1 2 3 4 5")
     .meet(...chosen, chosen[0])
     .meet(...chosen);
-  expect([bench.says.isOther, bench.followed]).toEqual([true, []]);
+  expect([bench.says.isGivenUp, bench.followed]).toEqual([true, []]);
   expect(bench.meet(...chosen, chosen[0], chosen[0]).meet(...chosen).followed).toEqual(["h3"]);
 });
 
@@ -377,9 +377,9 @@ test.each([
   ["its last txn after a restart in a repair", inRepair(withData), [EMPTIED], { zxid: -1, lastZxid: LAST }],
   ["its last readable txn after such a restart", inRepair(withDamage), [EMPTIED], { lastZxid: z(1, 2) }],
   ["no lower promise after a loss", promising, [CHOICE_OF_0_2, intact(AHEAD)], { leader: 3, acceptedEpoch: 50_000 }],
-  ["its history beside a minority that serves", sessionsOnly, [led({ servedSpanId: 77 })[0]], { isOther: false }],
+  ["its history beside a minority that serves", sessionsOnly, [led({ servedSpanId: 77 })[0]], { isGivenUp: false }],
   ["its history if a command names no ensemble", withData, [intact(AHEAD, UPGRADED), CHOICE_OF_0_2], { zxid: LAST }],
-  ["no history once a seeded voter of 0.2.0 is chosen", withData, [SEEDED, CHOICE_OF_SEEDED], { isOther: true }],
+  ["no history once a seeded voter of 0.2.0 is chosen", withData, [SEEDED, CHOICE_OF_SEEDED], { isGivenUp: true }],
 ])("a member reports %s", (_, start, others, says) => expect(start().meet(...others).says).toMatchObject(says));
 
 test.each(["full", "io"])("a member whose last fsync fails as its role ends exits with an error: %s", (failure) => {
