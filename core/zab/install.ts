@@ -92,7 +92,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   // No client is served meanwhile, so the snapshot's slices follow each other at once.
   function* replace(io: DiskIo): DiskJob {
     if (isDamaged) {
-      yield* explain("the damaged history cannot be set aside", setHistoryAside(io));
+      yield* explain("the damaged history cannot be set aside", setHistoryAside(io, config));
       lineage.reset();
     }
     // If the leader's lineage describes the old history too, it comes first: a crash then leaves no txn without its span.
@@ -247,7 +247,7 @@ function reloadUpTo(io: DiskIo, { state, lineage, ensemble }: RoleHost, end: Zxi
   return reload(io, state.config, state.bugs, function* ({ tree, replay }) {
     const gap = replay.jumps.find(({ last, zxid }) => hasTxnsBetween(lineage.spans, last, zxid, initialCounter));
     if (gap === undefined && tree.lastProcessedZxid >= expected) return;
-    yield* attempt(noteRepair(io, false));
+    yield* attempt(noteRepair(io));
     if (gap !== undefined) throw gap.report;
     throw new StorageError(
       `transactions are missing: the files end with ${formatZxid(tree.lastProcessedZxid)}, but this server had ${formatZxid(expected)}`,

@@ -4,14 +4,18 @@
  * up. Vivarium 0.1.0 refuses to start with a note that it does not know, so a downgrade cannot vote with a
  * half-repaired history.
  */
+import type { ServerConfig } from "../../config.ts";
+import { hasData } from "../../tree/data-age.ts";
 import { DamageError } from "../disk/damage.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { explain } from "../disk/disk-runner.ts";
 import { REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
-import { removeMarks } from "../member/history-marks.ts";
+import { marksIn, removeMarks } from "../member/history-marks.ts";
 import { renameKept, timeForKept } from "../disk/kept-files.ts";
-import { listHistory } from "../disk/listing.ts";
+import type { HistoryFiles } from "../disk/listing.ts";
+import { entriesOf, listHistory, namesOf } from "../disk/listing.ts";
 import { writeSmallFile } from "../disk/small-file.ts";
+import { loadSnapshot } from "../snapshot/snapshot-loading.ts";
 
 export const REPAIR_REQUESTED = "repair requested";
 
@@ -21,27 +25,36 @@ export class UnfinishedRepair extends DamageError {
   }
 }
 
-/** Writes the note, so that every start asks for a repair. The snapshot of an empty history is not worth keeping. */
-export function* noteRepair(io: DiskIo, isEmpty: boolean): DiskJob {
-  yield* explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED));
-  const { snapshots, logs } = yield* listHistory(io);
-  if (isEmpty && logs.length === 0) yield* io.remove(snapshots.flatMap(({ zxid, file }) => (zxid === 0 ? file : [])));
+/** Writes the note, so that every start asks for a repair. */
+export function noteRepair(io: DiskIo): DiskJob {
+  return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED));
 }
 
 /**
  * Renames all snapshots and logs to `damaged-*`. The epoch files stay. Nothing tells the files of an earlier attempt from
- * those of a volume that is mounted again, so they are kept too.
+ * those of a volume that is mounted again, so they are kept too. Only the empty snapshot of a first start is deleted.
  */
-export function* setHistoryAside(io: DiskIo): DiskJob {
+export function* setHistoryAside(io: DiskIo, config: ServerConfig): DiskJob {
   // Also on a retry: the note of a killed process may not be durable yet.
   yield* writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED);
-  const { snapshots, logs } = yield* listHistory(io);
-  const files = [...snapshots, ...logs].map(({ file }) => file);
+  const history = yield* listHistory(io);
+  const isEmpty = yield* isOnlyFirstSnapshot(io, config, history);
+  if (isEmpty) yield* io.remove(namesOf(history));
+  const files = isEmpty ? [] : namesOf(history);
   yield* removeMarks(io);
   const time = yield* timeForKept(io);
   yield* renameKept(io, files, "damaged", time);
   if (files.length > 0)
     io.cx.facts.log("warn", "set the damaged history aside", { files: files.length, names: `damaged-${time}-*` });
+}
+
+/** A mark shows that logs continue the snapshot, although their volume is missing. */
+function* isOnlyFirstSnapshot(io: DiskIo, config: ServerConfig, { snapshots, logs }: HistoryFiles): DiskJob<boolean> {
+  const [newest] = snapshots;
+  if (newest?.zxid !== 0 || snapshots.length > 1 || logs.length > 0) return false;
+  if (marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)))).length > 0) return false;
+  const outcome = yield* loadSnapshot(io, newest, config);
+  return outcome.kind === "loaded" && !hasData(outcome.tree);
 }
 
 export function* markRepaired(io: DiskIo): DiskJob {

@@ -82,7 +82,7 @@ function reconfigure(disk: SimStorage): void {
 function* repair(io: DiskIo): DiskJob {
   const parts = { config, bugs: NO_BUGS, stats: { count() {} } };
   yield* new Repair(parts, new RecoveryCell()).recover(io, { isAlone: false });
-  yield* setHistoryAside(io);
+  yield* setHistoryAside(io, config);
   yield* markRepaired(io);
 }
 
