@@ -66,8 +66,11 @@ export interface Inspection {
   readonly kind: "inspected";
   /** With the host's own files, such as its lock. Old snapshots and logs are left out while they are there. */
   readonly files: readonly InspectedFile[];
-  /** The `version-2` directories that are gone, or on another device. */
-  readonly directories: readonly { readonly directory: DirectoryName; readonly state: "removed" | "remounted" }[];
+  /** The `version-2` directories that are gone, on another device, or replaced by one with a server's files. */
+  readonly directories: readonly {
+    readonly directory: DirectoryName;
+    readonly state: "removed" | "remounted" | "replaced";
+  }[];
 }
 /** The result of a disk operation. */
 export type DiskOutcome =

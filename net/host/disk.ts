@@ -12,6 +12,8 @@
  *
  * A dataDir without logs may stall while the log's volume works. So its files get no synchronous call, and share a
  * limited number of threads (in-turn.ts).
+ *
+ * Until a server first serves, no name is used in a directory that has appeared under it (own-directories.ts).
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -234,8 +236,13 @@ export class Disk {
         finish(() => (error === undefined ? this.#done(op, { kind: "listed", files }) : this.#failed(op, error)));
       if (this.#volumes.tree !== undefined) return this.#volumes.tree.list(directory, listed);
       // Each `dirs` of a monitor lists the snapshots. If they are beside the log, a stall delays the writes anyway.
-      if (this.#isApartFromLog(directory)) listInTurn(this.#volumes.data, this.#path(directory), listed);
-      else listOnce(this.#path(directory), listed);
+      this.#inOwnDirectories(
+        (refusal) => listed(refusal, []),
+        () => {
+          if (this.#isApartFromLog(directory)) listInTurn(this.#volumes.data, this.#path(directory), listed);
+          else listOnce(this.#path(directory), listed);
+        },
+      );
     });
   }
 
@@ -315,10 +322,10 @@ export class Disk {
     const removed = inventory.forgetRemoved().flatMap((name) => (this.#files.has(name) ? [this.#file(name)] : []));
     this.#exclusivelyOn(DATA_ROOT, removed, (finish) => {
       for (const file of removed) this.#forget(file);
-      inventory.recreate().then(
-        () => setImmediate(finish, () => this.#done(op, SYNCED)),
-        (error: NodeJS.ErrnoException) => setImmediate(finish, () => this.#failed(op, error)),
-      );
+      const end: Done = (error) => {
+        setImmediate(finish, () => (error === undefined ? this.#done(op, SYNCED) : this.#failed(op, error)));
+      };
+      this.#inOwnDirectories(end, () => whenSettled(inventory.recreate(), end));
     });
   }
 
@@ -372,20 +379,28 @@ export class Disk {
 
   #syncNames(directory: DirectoryName, then: Done): void {
     const { tree } = this.#volumes;
-    if (tree === undefined) syncDirectoryLater(this.#path(directory), then);
+    if (tree === undefined) this.#inOwnDirectories(then, () => syncDirectoryLater(this.#path(directory), then));
     else whenSettled(tree.syncDirectory(directory), then);
   }
 
   #move(source: OpenFile, target: OpenFile, then: Done): void {
     const { tree } = this.#volumes;
-    if (tree === undefined) moveFile(source.path, target.path, then);
+    if (tree === undefined) this.#inOwnDirectories(then, () => moveFile(source.path, target.path, then));
     else whenSettled(tree.rename(source.name, target.name), then);
   }
 
   #unlink(file: OpenFile, then: Done): void {
     const { tree } = this.#volumes;
-    if (tree === undefined) removeFile(file.path, then);
+    if (tree === undefined) this.#inOwnDirectories(then, () => removeFile(file.path, then));
     else whenSettled(tree.remove(file.name), then);
+  }
+
+  /** Makes `call`, unless a disk has appeared under a server that has not served yet. */
+  #inOwnDirectories(refused: (refusal: NodeJS.ErrnoException) => void, call: () => void): void {
+    const directories = this.#volumes.inventory?.directories;
+    if (directories?.isGuarded !== true) return call();
+    // An exception in `call` must not become a rejection.
+    void directories.refusal().then((refusal) => process.nextTick(refusal === undefined ? call : refused, refusal));
   }
 
   #path(name: FileName | DirectoryName): string {
@@ -434,8 +449,17 @@ export class Disk {
     if (this.#isApartFromLog(file.name)) return this.#write(file, step.bytes, step.length, () => this.#finished(file));
     // A durable write would miss the unsynced bytes that a user's actor has appended before a rename or a restart.
     if (this.#volumes.tree !== undefined) return this.#write(file, step.bytes, step.length, () => this.#finished(file));
-    if (file.fd < 0 && file.position < 0 && file.failure === undefined)
-      this.#createWithHeader(file, step.bytes, step.length);
+    if (file.fd >= 0 || file.position >= 0 || file.failure !== undefined) return this.#writeBesideLog(file, step);
+    this.#inOwnDirectories(
+      (refusal) => this.#fail(file, refusal, () => this.#finished(file)),
+      () => {
+        this.#createWithHeader(file, step.bytes, step.length);
+        this.#writeBesideLog(file, step);
+      },
+    );
+  }
+
+  #writeBesideLog(file: OpenFile, step: Extract<Step, { kind: "write" }>): void {
     const next = file.steps[0];
     if (ONE_HOP && next?.kind === "sync" && !file.unsynced && file.isForced) {
       file.steps.shift();
@@ -559,7 +583,9 @@ export class Disk {
 
   #open(file: OpenFile, purpose: Purpose, then: Done): void {
     const { tree } = this.#volumes;
-    if (tree === undefined || file.fd >= 0 || file.position >= 0) return this.#openPath(file, purpose, then);
+    if (file.fd >= 0 && !file.readOnly) return this.#openPath(file, purpose, then);
+    if (tree === undefined) return this.#inOwnDirectories(then, () => this.#openPath(file, purpose, then));
+    if (file.fd >= 0 || file.position >= 0) return this.#openPath(file, purpose, then);
     this.#openInTree(tree, file, purpose, then);
   }
 

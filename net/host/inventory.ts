@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, FileName, InspectedFile, Inspection } from "../../core/actor.ts";
 import { EPOCH_FILES } from "../../core/storage/member/epochs.ts";
-import { fileIn, LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, snapshotsIn } from "../../core/storage/disk/files.ts";
+import { fileIn, REWRITE_NOTE, snapshotsIn } from "../../core/storage/disk/files.ts";
 import { entriesFor } from "../../core/storage/lost-files/assessment.ts";
 import { FileLedger, isHistoryFile, isRecorded } from "../../core/storage/lost-files/ledger.ts";
 import { LOCK_FILE } from "../system/directories.ts";
@@ -16,6 +16,7 @@ import { FileIdentities, isUntouched } from "./file-identity.ts";
 import { inTurn } from "./in-turn.ts";
 import type { Expected } from "./overwrites.ts";
 import { isOverwritten, textOf, withEnd } from "./overwrites.ts";
+import { DIRECTORIES, OwnDirectories } from "./own-directories.ts";
 import { compareSnapshot } from "./snapshot-comparison.ts";
 import { SnapshotSums } from "./snapshot-sums.ts";
 
@@ -39,7 +40,6 @@ interface Seen extends Expected {
   isOverwritten?: boolean;
 }
 
-const DIRECTORIES: readonly DirectoryName[] = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY];
 /** The log's writes share the thread pool, and must not queue behind many calls. */
 const CALLS_AT_ONCE = 16;
 /** A copy of a directory takes a while, and may reach the log last. So many inspections look for its effects. */
@@ -49,11 +49,11 @@ const ALWAYS_LISTED_MAX = 500;
 
 export class Inventory {
   readonly sums: SnapshotSums = new SnapshotSums();
+  readonly directories: OwnDirectories;
   readonly #volumes: Readonly<Record<Volume, string>>;
   readonly #identities = { data: new FileIdentities(), log: new FileIdentities() };
   readonly #ledger = new FileLedger<Seen>();
   readonly #hostFiles: ReadonlyMap<HostFile, Seen>;
-  readonly #devices = new Map<DirectoryName, bigint>();
   /** The names whose change is in progress, and those that have changed since the last inspection began. */
   readonly #changing = new Set<FileName>();
   #changed = new Set<FileName>();
@@ -73,8 +73,8 @@ export class Inventory {
   constructor(volumes: Readonly<Record<Volume, string>>, hostFiles: readonly HostFile[]) {
     this.#volumes = volumes;
     this.#hostFiles = new Map(hostFiles.map((file) => [file, { stat: this.#statNow(nameOf(file)) }]));
+    this.directories = new OwnDirectories((directory) => this.#path(directory));
     for (const directory of DIRECTORIES) {
-      this.#devices.set(directory, fs.statSync(this.#path(directory), { bigint: true }).dev);
       for (const file of recordedIn(directory, fs.readdirSync(this.#path(directory))))
         this.#ledger.set(file, { stat: undefined });
     }
@@ -310,15 +310,9 @@ export class Inventory {
     }
   }
 
-  /** A directory that is gone would be made on the device of its nearest parent. */
   async #inspectDirectory(directory: DirectoryName): Promise<Inspection["directories"]> {
-    const own = this.#path(directory);
-    for (let at = own; ; at = path.dirname(at)) {
-      const stat = await this.#call(directory, () => statOrNothing(at));
-      if (stat === undefined && at !== path.dirname(at)) continue;
-      if (stat?.dev !== this.#devices.get(directory)) return [{ directory, state: "remounted" }];
-      return at === own && stat!.isDirectory() ? [] : [{ directory, state: "removed" }];
-    }
+    const state = await this.#call(directory, () => this.directories.stateOf(directory));
+    return state === "own" ? [] : [{ directory, state }];
   }
 
   /** A server in another container takes this one for dead, and exchanges the lock for its own. */

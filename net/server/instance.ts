@@ -112,6 +112,7 @@ export class Instance {
       onRecovered = () => {
         boot.set();
         inventory.onRecovered();
+        if (server.ensemble === undefined) inventory.directories.isGuarded = false;
         resolve();
       };
     });
@@ -144,7 +145,11 @@ export class Instance {
         recovered: onRecovered,
         durable: () => boot.retry(),
         activated: onActivated,
-        role: (role) => moving.setLeading(role === "leading"),
+        role(role, epoch) {
+          moving.setLeading(role === "leading");
+          // A role has an epoch once it serves.
+          if (epoch > 0 && role !== "readonly") inventory.directories.isGuarded = false;
+        },
       }),
     }));
     const moving: MovingPorts = new MovingPorts(host, config, listeners, facts);

@@ -11,6 +11,7 @@ import { attempt, StorageError } from "../../storage/disk/disk-runner.ts";
 import { LINEAGE_FILE } from "../../storage/disk/files.ts";
 import type { Assessment } from "../../storage/lost-files/assessment.ts";
 import { isHostFile, isSmallFile } from "../../storage/lost-files/assessment.ts";
+import type { HarmlessMount } from "../../storage/lost-files/late-mount.ts";
 import type { Memory, SmallFiles } from "../../storage/lost-files/rewrite.ts";
 import { rewriteLost, rewriteSmall } from "../../storage/lost-files/rewrite.ts";
 import type { Audit } from "../../verify.ts";
@@ -20,7 +21,7 @@ import { Inspector } from "./inspector.ts";
 import type { Complete, FilePhase, Obstacle } from "./phase.ts";
 import { TRANSITIONS } from "./phase.ts";
 import { CheckScheduler } from "./scheduler.ts";
-import { describeChange, describeRestore, waitForStorage } from "./waits.ts";
+import { describeChange, describeRestore, describeStop, waitForStorage } from "./waits.ts";
 
 /** How often a suspended server is asked whether its own disk work has ended. */
 const REST_POLL: Millis = 2;
@@ -31,6 +32,8 @@ const ATTEMPT_PAUSE: Millis = 100;
 const RETRY_SHARE = 4;
 /** After so many failed inspections in a row, the files count as lost. Before an exit, one is enough. */
 const FAILURES_MAX = 3;
+const NOT_REPAIRED = "the files cannot be repaired: taking no writes";
+const DISK_APPEARED = "a disk has appeared under this server: it needs a restart";
 
 /** What the check needs of a single server or a member. */
 export interface CheckedServer extends InspectedServer {
@@ -46,7 +49,14 @@ export interface CheckedServer extends InspectedServer {
   onChecked(cx: Context, hasResumed: boolean): void;
 }
 
-class Conflict extends StorageError {}
+class Conflict extends StorageError {
+  readonly mount: HarmlessMount | undefined;
+
+  constructor(message: string, mount: HarmlessMount | undefined) {
+    super(message);
+    this.mount = mount;
+  }
+}
 
 export class FileCheck {
   #phase: FilePhase = { kind: "complete", failedInspections: 0 };
@@ -135,9 +145,7 @@ export class FileCheck {
     const phase = this.#phase;
     if (phase.kind === "obstructed" ? this.#scheduler.isRequested : this.isPending) return false;
     const failures = [
-      phase.kind === "obstructed"
-        ? `the files may lack what a restart needs: ${phase.obstacle.detail}`
-        : this.#inspector.blocksStart,
+      phase.kind === "obstructed" ? describeStop(phase.obstacle) : this.#inspector.blocksStart,
       describeRestore(this.restored, this.#parts.config.description),
     ].filter((failure) => failure !== undefined);
     if (failures.length === 0) cx.halt(EXIT_OK, "stopped");
@@ -251,9 +259,10 @@ export class FileCheck {
   }
 
   *#inspectForWriting(io: DiskIo): DiskJob<Assessment> {
-    const found = yield* this.#inspector.inspect(io);
+    const found = yield* this.#inspector.inspect(io, "lost" in this.#phase ? this.#phase.lost : undefined);
     const [conflict] = found.conflicts;
-    if (conflict !== undefined) throw new Conflict(describeChange(conflict, this.#parts.config.description));
+    if (conflict !== undefined)
+      throw new Conflict(describeChange(conflict, this.#parts.config.description), found.mount);
     return found;
   }
 
@@ -266,8 +275,7 @@ export class FileCheck {
       if (hasResumed) this.#enter(cx, { kind: "complete", failedInspections: 0 });
       cx.facts.mark?.("filesChecked");
     } else if (this.#phase.kind !== "complete") {
-      const cause = error instanceof Conflict ? "foreignFiles" : "filesUnwritable";
-      this.#enter(cx, { kind: "obstructed", lost: this.#phase.lost, obstacle: { cause, detail: error.message } });
+      this.#enter(cx, { kind: "obstructed", lost: this.#phase.lost, obstacle: obstacleOf(error) });
     } else if (this.#inspector.isNew(error.message))
       cx.facts.log("warn", "the check of the files has failed, and will be repeated", { failure: error.message });
     this.#server.onChecked(cx, hasResumed);
@@ -275,8 +283,8 @@ export class FileCheck {
 
   #logObstacle(cx: Context, obstacle: Obstacle): void {
     const { reason } = waitForStorage({ writes: "refused", ...obstacle }, this.#parts.config.ensemble !== undefined)!;
-    if (this.#inspector.isNew(reason))
-      cx.facts.log("error", "the files cannot be repaired: taking no writes", { reason });
+    const message = obstacle.mount === undefined ? NOT_REPAIRED : DISK_APPEARED;
+    if (this.#inspector.isNew(reason)) cx.facts.log("error", message, { reason });
   }
 
   verify(audit: Audit): void {
@@ -293,6 +301,13 @@ function* repeatWhileRemoved(io: DiskIo, repair: () => DiskJob): DiskJob {
     if (!(error instanceof StorageError)) return;
     if (error.code !== "missing" || --left === 0) throw error;
   }
+}
+
+function obstacleOf(error: StorageError): Obstacle {
+  const detail = error.message;
+  return error instanceof Conflict
+    ? { cause: "foreignFiles", detail, mount: error.mount }
+    : { cause: "filesUnwritable", detail };
 }
 
 function lacksOnlySmallFiles({ losses, conflicts }: Assessment): boolean {

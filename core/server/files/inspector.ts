@@ -6,6 +6,8 @@ import { displayName, snapshotFileName } from "../../storage/disk/files.ts";
 import type { Assessment, Change } from "../../storage/lost-files/assessment.ts";
 import { assess } from "../../storage/lost-files/assessment.ts";
 import { CompressedFiles } from "../../storage/lost-files/compressed.ts";
+import type { HarmlessMount, WaitingMember } from "../../storage/lost-files/late-mount.ts";
+import { harmlessMount } from "../../storage/lost-files/late-mount.ts";
 import { RestoreSigns } from "../../storage/lost-files/restore-signs.ts";
 import type { TxnLog } from "../../storage/log/txn-log.ts";
 import type { ServerParts } from "../server-parts.ts";
@@ -18,9 +20,11 @@ export interface InspectedServer {
   /** Undefined while the server has no data in memory. */
   log(): TxnLog | undefined;
   isDamaged(): boolean;
+  /** Undefined unless this is a member that has not served since its start. */
+  waitingMember?(): WaitingMember | undefined;
 }
 
-export type Findings = Inspection & Assessment;
+export type Findings = Inspection & Assessment & { readonly mount: HarmlessMount | undefined };
 
 export class Inspector {
   /** The snapshots that the start could not load, and that have not been written again. */
@@ -45,7 +49,8 @@ export class Inspector {
     return this.#restoreSigns.restored;
   }
 
-  *inspect(io: DiskIo): DiskJob<Findings> {
+  /** `lost` are the files that earlier inspections have missed, and that are not written again yet. */
+  *inspect(io: DiskIo, lost: ReadonlySet<FileName> = new Set()): DiskJob<Findings> {
     const outcome = yield* io.must(io.cx.inspect!());
     invariant(outcome.kind === "inspected", "an inspection completes with its findings");
     const { config, stats } = this.#parts;
@@ -61,9 +66,13 @@ export class Inspector {
       isFamiliar: (name) => (this.#suspects.get(name) ?? 0) >= FAMILIAR_AFTER,
       endsLog: (zxid) => this.#server.log()?.endsFile(zxid) ?? true,
     });
+    const member = this.#server.waitingMember?.();
+    const mount = member && harmlessMount(outcome, member, lost);
+    // The member needs none of its files, and the disk's files are no backup.
+    if (mount !== undefined) return { ...outcome, ...found, mount };
     this.#lookForRestore(io.cx, others, found);
     if (!found.isRoutine) for (const change of [...found.losses, ...found.conflicts]) this.report(io.cx, change);
-    return { ...outcome, ...found };
+    return { ...outcome, ...found, mount };
   }
 
   #lookForRestore(cx: Context, { files }: Inspection, found: Assessment): void {

@@ -1,5 +1,6 @@
 /** The state of a running server's files, as data: its phases, the fields of each, and the legal transitions. */
 import type { FileName } from "../../actor.ts";
+import type { HarmlessMount } from "../../storage/lost-files/late-mount.ts";
 
 /** In every phase but `complete` the log is suspended, so the server acknowledges nothing. */
 export type FilePhase = Complete | Incomplete;
@@ -25,6 +26,8 @@ export interface Obstacle {
   /** `foreignFiles`: the directory may be another's now. `filesUnwritable`: a disk operation has failed. */
   readonly cause: "foreignFiles" | "filesUnwritable";
   readonly detail: string;
+  /** Set if a disk has appeared, and a restart would lose nothing. */
+  readonly mount?: HarmlessMount | undefined;
 }
 
 export const TRANSITIONS: Readonly<Record<FilePhase["kind"], readonly FilePhase["kind"][]>> = {

@@ -7,6 +7,8 @@ import { displayName } from "../../storage/disk/files.ts";
 import type { Change } from "../../storage/lost-files/assessment.ts";
 import type { Waiting } from "../data-loss/wait-messages.ts";
 import type { WaitRow } from "../data-loss/waits.ts";
+import { WAITS } from "../data-loss/waits.ts";
+import type { Obstacle } from "./phase.ts";
 import type { Writability } from "./writability.ts";
 
 const STATUS = "vivarium status zoo.cfg";
@@ -24,8 +26,8 @@ export const FILE_WAITS: Readonly<Record<FileWaitName, WaitRow>> = {
   foreignFiles: {
     kind: "failure",
     says: "writes nothing, because its files are no longer its own",
-    cause: "A file of the history was replaced, an unknown one has appeared, or a directory is on another device.",
-    wayOut: STEPS,
+    cause: "A file of the history was replaced, an unknown one has appeared, or a disk was mounted under the server.",
+    wayOut: `If the reason advises a restart, mount all disks and restart the server. Otherwise follow [the steps](${linkTo("unrepairedFiles")}) before you stop it.`,
   },
   filesUnwritable: {
     kind: "failure",
@@ -60,6 +62,7 @@ export function describeChange({ name, state }: Change, description: ServerDescr
 
 export function waitForStorage(storage: Writability, isMember: boolean): Waiting | undefined {
   if (storage.writes === "taken") return undefined;
+  if ("mount" in storage && storage.mount !== undefined) return waitForRestart(storage);
   const name = storage.cause;
   const { kind, says } = FILE_WAITS[name];
   if (storage.writes === "delayed") return { name, kind, reason: `this server ${says}`, command: STATUS };
@@ -69,6 +72,23 @@ export function waitForStorage(storage: Writability, isMember: boolean): Waiting
       : `${isMember ? "Unless the other members serve, its" : "Its"} memory may have the only copy of some writes. ` +
         `Before you stop it, follow ${cite("unrepairedFiles")}`;
   return { name, kind, reason: `this server ${says}: ${printable(storage.detail)}. ${advice}`, command: STATUS };
+}
+
+function waitForRestart({ mount, detail }: Obstacle): Waiting {
+  const [name, kind, seen] =
+    mount === "logs"
+      ? ["logsAppeared" as const, WAITS.logsAppeared.kind, `${WAITS.logsAppeared.says} this server's directories`]
+      : ["foreignFiles" as const, FILE_WAITS.foreignFiles.kind, `this server ${FILE_WAITS.foreignFiles.says}`];
+  const reason =
+    `${seen}: ${printable(detail)}. This server has stored no data under the mount point. ` +
+    "Once all its disks are mounted, stop this server, and start it with the command";
+  return { name, kind, reason, command: "vivarium serve zoo.cfg" };
+}
+
+/** Why a server whose files are obstructed does not exit with 0. */
+export function describeStop({ mount, detail }: Obstacle): string {
+  if (mount === undefined) return `the files may lack what a restart needs: ${detail}`;
+  return `${detail}. Nothing was written there. Once all its disks are mounted, start this server again`;
 }
 
 /** Undefined if no file was `restored`. */

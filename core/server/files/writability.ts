@@ -7,7 +7,8 @@ export type Writability =
   | { readonly writes: "taken" }
   /** They wait for the first attempt at a repair. */
   | { readonly writes: "delayed"; readonly cause: "rewritingFiles" }
-  | { readonly writes: "refused"; readonly cause: Obstacle["cause"] | "diskFull"; readonly detail: string };
+  | ({ readonly writes: "refused" } & Obstacle)
+  | { readonly writes: "refused"; readonly cause: "diskFull"; readonly detail: string };
 
 const TAKEN: Writability = { writes: "taken" };
 const DELAYED: Writability = { writes: "delayed", cause: "rewritingFiles" };

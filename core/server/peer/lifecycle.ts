@@ -35,7 +35,7 @@ import { FileCheck } from "../files/check.ts";
 import type { Membership } from "../membership.ts";
 import { configFrom, configIn } from "../membership.ts";
 import { sharesAddress } from "../own-members.ts";
-import { isAboutToChange, memoryOf, smallFilesOf } from "./memory.ts";
+import { isAboutToChange, memoryOf, smallFilesOf, waitingMemberOf } from "./memory.ts";
 import type { InRole, Next, Phase, Settling } from "./phase.ts";
 import { TRANSITIONS } from "./phase.ts";
 import { Rejoin } from "../data-loss/rejoin.ts";
@@ -93,6 +93,7 @@ export class PeerLifecycle {
     this.files = new FileCheck(parts, {
       log: () => this.database?.log,
       isDamaged: () => parts.repair.isNeeded,
+      waitingMember: () => this.database && waitingMemberOf(parts, this.database),
       smallFilesInRole: () =>
         this.isServing && !isAboutToChange(parts) ? smallFilesOf(parts, this.rejoin.joined) : undefined,
       onSuspended: (cx) => this.#onFilesLost(cx),

@@ -1,6 +1,8 @@
 /** What a member can write again, after another process has removed its files. */
 import { LINEAGE_FILE } from "../../storage/disk/files.ts";
+import type { WaitingMember } from "../../storage/lost-files/late-mount.ts";
 import type { Memory, SmallFiles } from "../../storage/lost-files/rewrite.ts";
+import { hasData } from "../../tree/data-age.ts";
 import type { Database } from "../database.ts";
 import type { JoinedMembers } from "../joined-members.ts";
 import type { PeerParts } from "./parts.ts";
@@ -26,6 +28,15 @@ export function smallFilesOf({ epochs, lineage, membership }: PeerParts, joined:
     yield* epochs.rewrite(io, lost);
     if (lost.has(LINEAGE_FILE)) yield* lineage.write(io);
     for (const writer of [joined.file, membership.ownFile]) yield* writer.rewrite(io, lost);
+  };
+}
+
+/** Undefined once the member has served. */
+export function waitingMemberOf({ epochs, lineage, repair }: PeerParts, { tree }: Database): WaitingMember | undefined {
+  if (lineage.hasServed) return undefined;
+  return {
+    isEmpty: epochs.current === 0 && tree.lastProcessedZxid <= 0 && !hasData(tree),
+    superseded: (repair.isNeeded && repair.absentLogs?.superseded) || [],
   };
 }
 

@@ -1,0 +1,99 @@
+/**
+ * Tells whether a server's two `version-2` directories are still those that it started with. A disk that is mounted late
+ * puts another directory under the same name, and a write there would spoil that disk's data.
+ *
+ * Another device always shows a mount. A bind mount keeps the device, so until the server first serves, another inode
+ * shows one too, unless that directory has none of a server's files. An operator who empties a member may make a new one.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import type { DirectoryName, Inspection } from "../../core/actor.ts";
+import { cite } from "../../core/base/manual.ts";
+import { fileIn, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../core/storage/disk/files.ts";
+import { isRecorded } from "../../core/storage/lost-files/ledger.ts";
+import { unlessGone } from "./disk-calls.ts";
+
+export const DIRECTORIES: readonly DirectoryName[] = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY];
+
+type State = Inspection["directories"][number]["state"] | "own";
+
+interface Known {
+  readonly path: string;
+  stat: fs.BigIntStats;
+}
+
+export class OwnDirectories {
+  /** While it is true, the disk calls {@link refusal} before it uses a name. */
+  isGuarded = true;
+  readonly #known = new Map<DirectoryName, Known>();
+
+  /** Throws if a directory is missing. */
+  constructor(pathOf: (directory: DirectoryName) => string) {
+    for (const directory of DIRECTORIES) {
+      const at = pathOf(directory);
+      this.#known.set(directory, { path: at, stat: fs.statSync(at, { bigint: true }) });
+    }
+  }
+
+  /**
+   * The error for a call that must not be made now. Its code is that of a removed directory, so the server goes on to
+   * inspect its files. Never rejects.
+   */
+  async refusal(): Promise<NodeJS.ErrnoException | undefined> {
+    try {
+      const states = await Promise.all(DIRECTORIES.map((directory) => this.stateOf(directory)));
+      const other = DIRECTORIES[states.findIndex((state) => state === "remounted" || state === "replaced")];
+      return other === undefined ? undefined : notOwn(this.#known.get(other)!.path);
+    } catch (error) {
+      return error as NodeJS.ErrnoException;
+    }
+  }
+
+  async stateOf(directory: DirectoryName): Promise<State> {
+    const known = this.#known.get(directory)!;
+    const { at, stat } = await nearestExisting(known.path);
+    // A directory that is gone would be made on the device of its nearest parent.
+    if (stat?.dev !== known.stat.dev) return "remounted";
+    if (at !== known.path || !stat.isDirectory()) return "removed";
+    if (this.isGuarded && !isSame(known.stat, stat) && (await hasOtherFiles(directory, known, stat))) return "replaced";
+    known.stat = stat;
+    return "own";
+  }
+}
+
+function notOwn(directory: string): NodeJS.ErrnoException {
+  const message =
+    `${directory} is not the directory that this server started with, as when a disk is mounted late. ` +
+    `The server writes nothing there. Follow ${cite("unmountedDisk")}`;
+  return Object.assign(new Error(message), { code: "ENOENT" });
+}
+
+async function nearestExisting(at: string): Promise<{ at: string; stat: fs.BigIntStats | undefined }> {
+  const stat = await fs.promises.stat(at, { bigint: true }).catch(unlessGone);
+  return stat === undefined && at !== path.dirname(at) ? nearestExisting(path.dirname(at)) : { at, stat };
+}
+
+/** Times do not tell two directories apart: an overlay file system gives one a new time of birth at the first write. */
+function isSame(before: fs.BigIntStats, now: fs.BigIntStats): boolean {
+  return before.ino === now.ino;
+}
+
+/** For a directory whose inode, as in `found`, is not the known one. */
+async function hasOtherFiles(directory: DirectoryName, known: Known, found: fs.BigIntStats): Promise<boolean> {
+  const names = (await fs.promises.readdir(known.path).catch(unlessGone)) ?? [];
+  if (!names.some((name) => isRecorded(fileIn(directory, name)))) return false;
+  // Another check has found this directory empty, and the server has written to it since.
+  if (isSame(known.stat, found)) return false;
+  return !isRenumbered(known.stat, found) && !(await hasUnstableInode(known.path, found));
+}
+
+/** Some network file systems number a directory anew whenever it leaves their cache. That changes none of its times. */
+function isRenumbered(before: fs.BigIntStats, now: fs.BigIntStats): boolean {
+  return before.ctimeNs === now.ctimeNs && before.mtimeNs === now.mtimeNs && before.birthtimeNs === now.birthtimeNs;
+}
+
+/** Others report another number at every call. */
+async function hasUnstableInode(at: string, first: fs.BigIntStats): Promise<boolean> {
+  const second = await fs.promises.stat(at, { bigint: true }).catch(unlessGone);
+  return second?.dev === first.dev && !isSame(first, second);
+}
