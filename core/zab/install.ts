@@ -102,9 +102,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     const kept = yield* planKeeping(io);
     if (kept === "empty") {
       yield* explain("the leader's snapshot", writer.publish(io));
-      yield* isDamaged
-        ? markReached(io, [], reachedBy(config, writer.file))
-        : resetHistory(io, config, writer.file, theirs === undefined);
+      yield* isDamaged ? markReached(io, [], reachedBy(config, writer.file)) : resetHistory(io, config, writer.file);
     } else if (kept === "unproven") yield* replaceAndKeep(io, keeping === "aside" ? "aside" : "replaced");
     else yield* explain("the history cannot be kept", replaceKeepingTail(io, config, writer.file, kept));
     if (!isDescribed) lineage.reset();

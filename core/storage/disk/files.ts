@@ -149,3 +149,8 @@ export function displayName(file: FileName | DirectoryName, description: ServerC
   if (file.startsWith("log/")) return `${description.dataLogDir}/${file.slice("log/".length)}`;
   return file;
 }
+
+/** The zxid in the name of a snapshot, with or without its directory. 0 for any other name. */
+export function snapshotZxidOf(file: string): Zxid {
+  return snapshotsIn([{ name: baseNameOf(file as FileName), size: 0 }])[0]?.zxid ?? (0 as Zxid);
+}

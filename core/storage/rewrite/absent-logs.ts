@@ -3,11 +3,13 @@ import type { FileName, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { DamageError } from "../disk/damage.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
-import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
+import { anyError } from "../disk/disk-runner.ts";
+import { LOG_DIRECTORY, logsIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
 import type { Mark } from "../member/history-marks.ts";
-import { marksIn, UnmetMarks } from "../member/history-marks.ts";
+import { makeMarks, markName, marksIn, UnmetMarks } from "../member/history-marks.ts";
 import type { HistoryFiles } from "../disk/listing.ts";
 import { entriesOf, listHistory } from "../disk/listing.ts";
+import { asideDirectory } from "./set-aside.ts";
 
 export interface AbsentLogs {
   /** They went at least this far. */
@@ -23,7 +25,7 @@ export function* findAbsentLogs(io: DiskIo, files: HistoryFiles, damage: DamageE
   if (snapshot === undefined) return undefined;
   const endsWithSnapshot = damage instanceof UnmetMarks && damage.surviving === snapshot.zxid;
   if (logs.length > 0 && !endsWithSnapshot) return undefined;
-  const marks = marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))));
+  const marks = yield* listMarks(io);
   if (!showsLog(marks, snapshot.zxid)) return undefined;
   return { reached: Math.max(...marks.map(({ zxid }) => zxid)) as Zxid, superseded: logs.map(({ file }) => file) };
 }
@@ -42,11 +44,28 @@ export function* lacksLogsToTruncate(io: DiskIo, files: HistoryFiles, zxid: Zxid
   return !entries.some(({ name }) => name.startsWith(`truncated-${time}-log.`));
 }
 
-/** For an interrupted SNAP that sets the old logs aside. If they stayed, a start would replay them on another history. */
-export function* lacksLogsToSetAside(io: DiskIo, { logs, snapshots }: HistoryFiles): DiskJob<boolean> {
-  if (logs.length > 0) return false;
-  // The marks are removed before the first log is moved.
-  return showsLog(marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)))), snapshots[0]?.zxid ?? 0);
+/**
+ * Call it before the note of a SNAP that sets the logs aside. A start or Apache's server may have left no mark that shows
+ * them, and {@link lacksLogsToSetAside} needs one.
+ */
+export function* markLogs(io: DiskIo, { logs }: HistoryFiles): DiskJob {
+  // Any later log satisfies this mark too, and the newest may lack a txn.
+  const [oldest] = logs;
+  if (oldest === undefined || (yield* listMarks(io)).some(({ isOfLog }) => isOfLog)) return;
+  yield* io.outcomes(makeMarks(io.cx, [markName("newestLog", oldest.zxid)]), anyError);
+}
+
+/**
+ * For an interrupted SNAP that sets the old logs aside, at `time`. If they stayed, a start would replay them on another
+ * history. The marks are removed after the last log is moved.
+ */
+export function* lacksLogsToSetAside(io: DiskIo, { logs, snapshots }: HistoryFiles, time: Millis): DiskJob<boolean> {
+  if (logs.length > 0 || !showsLog(yield* listMarks(io), snapshots[0]?.zxid ?? 0)) return false;
+  return logsIn(entriesOf(yield* io.must(io.cx.list(asideDirectory("log", time))))).length === 0;
+}
+
+function* listMarks(io: DiskIo): DiskJob<Mark[]> {
+  return marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))));
 }
 
 /** Whether a log has appeared since the start. */

@@ -13,7 +13,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import type { Bugs } from "../../mutants.ts";
 import { NO_BUGS } from "../../mutants.ts";
-import { lacksLogsToSetAside, lacksLogsToTruncate } from "./absent-logs.ts";
+import { lacksLogsToSetAside, lacksLogsToTruncate, markLogs } from "./absent-logs.ts";
 import { CHECK_MOUNTS } from "../disk/damage.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { attempt, explain, StorageError } from "../disk/disk-runner.ts";
@@ -25,6 +25,7 @@ import {
   fileIn,
   logFileName,
   snapshotsIn,
+  snapshotZxidOf,
   temporariesIn,
   temporaryNameOf,
 } from "../disk/files.ts";
@@ -37,7 +38,7 @@ import { keepTail, needsSnapshot, NEXT_TAIL, prepareTail, readNextTail } from ".
 import { Lineage } from "../member/lineage-file.ts";
 import type { HistoryFiles } from "../disk/listing.ts";
 import { entriesOf, listHistory, namesOf } from "../disk/listing.ts";
-import { checkNoteIsCurrent, NEWEST_REPLACED, recordNewestReplaced } from "./outdated-note.ts";
+import { checkNoteIsCurrent, NEWEST_REPLACED, newestLast, recordNewestReplaced } from "./outdated-note.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "../disk/small-file.ts";
@@ -85,7 +86,7 @@ export function* truncateHistory(
   }
   const prepared = yield* attempt(prepare());
   if (prepared instanceof StorageError) return { refused: prepared.message };
-  yield* carryOut(io, ...prepared);
+  yield* carryOut(io, zxid, ...prepared);
   return undefined;
 }
 
@@ -112,17 +113,12 @@ function* copyTails(io: DiskIo, cuts: readonly Cut[]): DiskJob<Millis> {
  * learner's only if the learner's history continues from it, so the old logs replay to the old history. If the tree is
  * not older, they hold nothing to replay.
  */
-export function* resetHistory(
-  io: DiskIo,
-  config: ServerConfig,
-  snapshot: FileName,
-  isBesideApache: boolean = false,
-): DiskJob {
+export function* resetHistory(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
   const plan = yield* planReset(io, config, snapshot);
   const note = `keep ${baseNameOf(snapshot)}`;
-  yield* recordNewestReplaced(io, note, plan, isBesideApache);
+  yield* recordNewestReplaced(io, note, plan);
   yield* writeNote(io, note);
-  yield* carryOut(io, plan, undefined);
+  yield* carryOut(io, snapshotZxidOf(snapshot), plan, undefined);
 }
 
 function* planReset(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob<RewritePlan> {
@@ -149,7 +145,11 @@ export function* replaceKeeping(
     yield* writeSmallFile(io, NEXT_IDENTITY, `${time}\n${formatIdentity(identity)}`);
   const note = `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`;
   // A member that finishes the note of a repair does not vote.
-  if (!isRepair) yield* recordNewestReplaced(io, note, yield* listHistory(io));
+  if (!isRepair) {
+    const files = yield* listHistory(io);
+    if (how === "aside") yield* markLogs(io, files);
+    yield* recordNewestReplaced(io, note, files);
+  }
   // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   yield* writeNote(io, note);
@@ -194,9 +194,16 @@ function* finishReplacing(
     yield* io.must(io.cx.rename(temporary, snapshot));
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   }
+  // Until the logs have moved, only the marks tell a missing log volume from a member that had no log.
+  if (how === "aside")
+    for (const logs of newestLast((yield* listHistory(io)).logs, snapshotZxidOf(snapshot))) yield* keep(logs);
   yield* removeMarks(io);
   const old = yield* allBut(io, snapshot);
-  if (how === "aside") yield* Lineage.replace(io, identity);
+  if (how === "aside") {
+    yield* Lineage.replace(io, identity);
+    // Without the old snapshots, a mark that returns after a power loss would show logs that never existed.
+    yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+  }
   yield* tail === undefined ? keep(namesOf(old)) : keepTail(io, old, tail, time);
   yield* markReached(io, [], reachedBy(config, snapshot));
   if (how === "aside") yield* logSetAside(io, config.description, time);
@@ -258,7 +265,7 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig, listed?: Histor
   if (config.description.hasTwoDirectories?.() === true && when !== undefined) {
     const lacksLogs =
       zxid === undefined
-        ? kind === "aside" && repair === undefined && (yield* lacksLogsToSetAside(io, files))
+        ? kind === "aside" && repair === undefined && (yield* lacksLogsToSetAside(io, files, Number(when)))
         : yield* lacksLogsToTruncate(io, files, zxid, Number(when));
     if (lacksLogs) throw new StorageError(`there is no transaction log. First ${CHECK_MOUNTS}`);
   }
@@ -273,13 +280,14 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig, listed?: Histor
   }
   // After a kill, the note may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  if (zxid === undefined) return yield* carryOut(io, yield* planReset(io, config, snapshot), undefined);
+  if (zxid === undefined)
+    return yield* carryOut(io, snapshotZxidOf(snapshot), yield* planReset(io, config, snapshot), undefined);
   const plan = yield* planTruncation(io, config, zxid, NO_BUGS);
   // A killed process may have cut a log without syncing it. The plan no longer shows that cut.
   const cut = (yield* listHistory(io)).logs.findLast((log) => log.zxid <= zxid);
   if (cut !== undefined) yield* io.must(io.cx.sync(cut.file));
   // A release before 0.3.0 copied nothing before it wrote the note.
-  yield* carryOut(io, plan, when === undefined ? yield* copyTails(io, plan.cuts) : Number(when));
+  yield* carryOut(io, zxid, plan, when === undefined ? yield* copyTails(io, plan.cuts) : Number(when));
 }
 
 function* allBut(io: DiskIo, kept: FileName): DiskJob<HistoryFiles> {
@@ -292,8 +300,13 @@ function writeNote(io: DiskIo, text: string): DiskJob {
   return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, text));
 }
 
-/** The files that leave the history are kept as `truncated-TIME-*`. Without a `time` they are deleted. */
-function* carryOut(io: DiskIo, { snapshots, logs, cuts, last }: RewritePlan, time: Millis | undefined): DiskJob {
+/** The files that leave the history are kept as `truncated-TIME-*`. Without a `time` they are deleted. It ends with `end`. */
+function* carryOut(
+  io: DiskIo,
+  end: Zxid,
+  { snapshots, logs, cuts, last }: RewritePlan,
+  time: Millis | undefined,
+): DiskJob {
   const takeOut = (files: readonly FileName[]): DiskJob =>
     time === undefined
       ? io.remove(files)
@@ -301,7 +314,10 @@ function* carryOut(io: DiskIo, { snapshots, logs, cuts, last }: RewritePlan, tim
   yield* removeMarks(io);
   yield* takeOut(snapshots.map(({ file }) => file));
   yield* io.all([io.cx.syncDirectory(SNAPSHOT_DIRECTORY)]);
-  yield* takeOut(logs.map(({ file }) => file));
+  for (const [i, group] of newestLast(logs, end).entries()) {
+    if (i > 0) yield* io.all([io.cx.syncDirectory(LOG_DIRECTORY)]);
+    yield* takeOut(group);
+  }
   yield* io.all(cuts.map(({ file, length }) => io.cx.truncate(file, length)));
   yield* io.all([...cuts.map(({ file }) => io.cx.sync(file)), io.cx.syncDirectory(LOG_DIRECTORY)]);
   if (last !== undefined) yield* markReached(io, [], last);

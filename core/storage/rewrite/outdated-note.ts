@@ -3,58 +3,98 @@
  * would take acknowledged txns away from a member that then votes. So a start refuses files that are newer than the note.
  *
  * `version-2/newestReplaced` records the highest zxid that the name of a file may have under a note. Releases before
- * 0.10.0 write none, and nor does an ordinary SNAP among Vivarium's servers. The note alone then gives a bound.
+ * 0.10.0 write none, and nor does 0.10.0 for an ordinary SNAP among Vivarium's servers. The note alone then gives a bound.
+ *
+ * The old history may go further than the new one, so a later log can have a lower name. The record's third line therefore
+ * names the newest old log, which a change takes out last. Any other newest log after the new history is another server's.
+ * A log of exactly that name is recognized only beside the kept copy of the old one, which an ordinary SNAP does not make.
  */
 import type { FileName } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { epochOf, packZxid, ZXID_COUNTER_MAX } from "../../base/zxid.ts";
+import { epochOf, packZxid, parseZxidHex, ZXID_COUNTER_MAX } from "../../base/zxid.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
-import { StorageError } from "../disk/disk-runner.ts";
-import { fileIn, SNAPSHOT_DIRECTORY, snapshotsIn } from "../disk/files.ts";
+import { StorageError, throwIf, unlessMissing } from "../disk/disk-runner.ts";
+import type { LogFile } from "../disk/files.ts";
+import { baseNameOf, fileIn, SNAPSHOT_DIRECTORY, snapshotZxidOf } from "../disk/files.ts";
+import { keptName } from "../disk/kept-files.ts";
 import type { HistoryFiles } from "../disk/listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "../disk/small-file.ts";
+import { asideDirectory } from "./set-aside.ts";
 
 /** It may stay until the history is next read from the disk. */
 export const NEWEST_REPLACED: FileName = fileIn(SNAPSHOT_DIRECTORY, "newestReplaced");
 
-/** Call it before `note` is written. `files` are the old ones. `isBesideApache`: the leader keeps no lineage. */
-export function* recordNewestReplaced(
-  io: DiskIo,
-  note: string,
-  files: HistoryFiles,
-  isBesideApache: boolean = false,
-): DiskJob {
-  const snapshot = snapshotZxidIn(note);
-  const newest = Math.max(newestOf(files), snapshot);
-  if (isBesideApache || newest > snapshot || impliedBy(note) === Infinity)
-    yield* writeSmallFile(io, NEWEST_REPLACED, `${note}\n${newest.toString(16)}`);
+/** A log's header, and the checksum and header of its first txn. */
+const FIRST_TXN_BYTES = 60;
+
+/** Call it before `note` is written. `files` are the old ones. */
+export function recordNewestReplaced(io: DiskIo, note: string, files: HistoryFiles): DiskJob {
+  const newest = Math.max(newestOf(files), snapshotZxidIn(note));
+  const log = files.logs.at(-1)?.zxid ?? 0;
+  return writeSmallFile(io, NEWEST_REPLACED, `${note}\n${newest.toString(16)}\n${log.toString(16)}`);
+}
+
+/** The groups in which a change takes out `logs`, each of them durably. `end` is where the new history ends. */
+export function newestLast(logs: readonly LogFile[], end: number): FileName[][] {
+  const names = logs.toSorted((a, b) => a.zxid - b.zxid).map(({ file }) => file);
+  return logs.filter(({ zxid }) => zxid > end).length < 2 ? [names] : [names.slice(0, -1), names.slice(-1)];
 }
 
 /** Throws if one of `files` was written after `note`. */
 export function* checkNoteIsCurrent(io: DiskIo, note: string, files: HistoryFiles): DiskJob {
   const newest = newestOf(files);
-  if (newest <= snapshotZxidIn(note)) return;
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, NEWEST_REPLACED)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
-  const [recordedNote, recorded = ""] = text?.split("\n") ?? [];
-  if (newest <= (recordedNote === note ? Number.parseInt(recorded, 16) : impliedBy(note))) return;
+  const [recordedNote, recorded = "", oldLog] = text?.split("\n") ?? [];
+  const isCurrent =
+    recordedNote === note
+      ? newest <= Number.parseInt(recorded, 16) && !(yield* isLaterLog(io, note, files.logs.at(-1), oldLog))
+      : newest <= impliedBy(note);
+  if (isCurrent) return;
   throw new StorageError(
     "there are files from after it began, so another server, such as Apache's, may have acknowledged writes here",
   );
 }
 
+/** Whether the `newest` log is not of the old history. `oldLog` is the record's third line, which 0.10.0 does not write. */
+function* isLaterLog(
+  io: DiskIo,
+  note: string,
+  newest: LogFile | undefined,
+  oldLog: string | undefined,
+): DiskJob<boolean> {
+  const [kind, subject = "", time] = note.split(" ");
+  const end = kind === "truncate" ? (parseZxidHex(subject) ?? 0) : snapshotZxidIn(note);
+  const old = parseZxidHex(oldLog ?? "");
+  if (old === undefined || newest === undefined || newest.zxid <= Math.min(old, end)) return false;
+  if (newest.zxid !== old) return true;
+  if (kind === "truncate")
+    return (yield* firstTxnOf(io, keptName("truncated", Number(time), newest.file))) !== undefined;
+  if (kind !== "aside") return false;
+  // After a power loss, a log that was moved to another directory can have both names.
+  const moved = yield* firstTxnOf(io, fileIn(asideDirectory("log", Number(time)), baseNameOf(newest.file)));
+  return moved !== undefined && moved !== (yield* firstTxnOf(io, newest.file));
+}
+
+/** Undefined if there is no such log. */
+function* firstTxnOf(io: DiskIo, log: FileName): DiskJob<string | undefined> {
+  const outcome = yield* io.outcome(io.cx.readAt(log, 0, FIRST_TXN_BYTES));
+  throwIf(outcome, unlessMissing);
+  return outcome.kind === "read" ? outcome.bytes.join() : undefined;
+}
+
 /** The bound without a record. It must admit whatever an earlier release has left. */
 function impliedBy(note: string): number {
-  const snapshot = snapshotZxidIn(note) as Zxid;
+  const snapshot = snapshotZxidIn(note);
   // The learner may have logged proposals of this leader that the snapshot lacks.
   if (note.startsWith("keep ")) return packZxid(epochOf(snapshot), ZXID_COUNTER_MAX);
   return /^(restore \S+|replaced \S+ \S+)$/.test(note) ? snapshot : Infinity;
 }
 
 /** 0 if the note names no snapshot. */
-function snapshotZxidIn(note: string): number {
+function snapshotZxidIn(note: string): Zxid {
   const [, name = ""] = note.split(" ");
-  return snapshotsIn([{ name, size: 0 }])[0]?.zxid ?? 0;
+  return snapshotZxidOf(name);
 }
 
 function newestOf({ snapshots, logs }: HistoryFiles): number {

@@ -146,6 +146,11 @@ const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
     ),
   ],
   "SNAP of an older tree": [history(2), job((io) => resetHistory(io, config, "data/version-2/snapshot.2" as FileName))],
+  "SNAP that sets several later logs aside": [
+    plus("data/version-2/snapshot.1.tmp", "", history(3)),
+    job((io) => replaceKeeping(io, config, "data/version-2/snapshot.1" as FileName, "aside", false)),
+  ],
+  "TRUNC of several logs": [history(3), job((io) => truncateHistory(io, config, 1 as Zxid))],
   "interrupted restore": [plus(REWRITE_NOTE, "restore snapshot.2"), finish],
   "restore of an earlier release": [plus("data/restore.100000001"), job((io) => resolveLeftoverRestore(io, config))],
   repair: [plus(REWRITE_NOTE, "repair requested"), job(repair)],

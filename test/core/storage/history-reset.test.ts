@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { resetHistory } from "../../../core/storage/rewrite/history-rewrite.ts";
+import { NEWEST_REPLACED } from "../../../core/storage/rewrite/outdated-note.ts";
 import { snapshotFileName } from "../../../core/storage/disk/files.ts";
 import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../support/disk-jobs.ts";
@@ -53,7 +54,7 @@ test("replacing a history with a snapshot leaves only that snapshot and its mark
   const storage = new SimStorage(new Map(oldHistory().files()).set(name, bytes));
   expect(reset(storage, zxid)).toBe("done");
   storage.crash("nothing", 1);
-  expect([...storage.files().keys()]).toEqual(["data/version-2/reached.400000003", name]);
+  expect([...storage.files().keys()]).toEqual([NEWEST_REPLACED, "data/version-2/reached.400000003", name]);
   const { tree, lastZxid, committed } = recovered(storage);
   expect([zxidsIn(tree), lastZxid, committed]).toEqual([zxids, zxid, []]);
 });
@@ -91,7 +92,7 @@ test("replacing a history also removes an old snapshot with the same zxid but an
   const name = "data/version-2/snapshot.3";
   const storage = new SimStorage(new Map(history.files()).set(name, plain.files().get(name)!));
   expect(reset(storage, 3 as Zxid, Infinity, "gz")).toBe("done");
-  expect([...storage.files().keys()]).toEqual(["data/version-2/reached.3", `${name}.gz`]);
+  expect([...storage.files().keys()]).toEqual([NEWEST_REPLACED, "data/version-2/reached.3", `${name}.gz`]);
 });
 
 test("replacing a history with a snapshot removes nothing if that snapshot is missing", () => {

@@ -5,6 +5,7 @@ import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
 import { logFileName, REWRITE_NOTE, snapshotFileName } from "../../../core/storage/disk/files.ts";
 import { finishRewrite, replaceKeepingTail } from "../../../core/storage/rewrite/history-rewrite.ts";
 import { NEXT_TAIL } from "../../../core/storage/rewrite/kept-tail.ts";
+import { NEWEST_REPLACED } from "../../../core/storage/rewrite/outdated-note.ts";
 import { purge } from "../../../core/storage/rewrite/purge.ts";
 import { planTail } from "../../../core/storage/rewrite/tail-plan.ts";
 import { TxnLogReader } from "../../../core/storage/log/txn-log-reader.ts";
@@ -28,7 +29,11 @@ const keptOn = (disk) => [...disk.files()].filter(([name]) => name.includes("/tr
 const keptBytes = (disk) => keptOn(disk).reduce((sum, [, bytes]) => sum + bytes.length, 0);
 const requested = (disk, verb) => disk.requests.filter((request) => request.verb === verb);
 const written = (disk) => requested(disk, "append").reduce((sum, { length }) => sum + length, 0);
-const contents = (disk) => [...disk.files()].map(([name, bytes]) => [name.replace(/-\d+-/, "-TIME-"), bytes.join()]);
+/** Without the record beside the note, which has a time, and which a start removes. */
+const contents = (disk) =>
+  [...disk.files()]
+    .filter(([name]) => name !== NEWEST_REPLACED)
+    .map(([name, bytes]) => [name.replace(/-\d+-/, "-TIME-"), bytes.join()]);
 
 /** False if the logs do not prove a tail. */
 function snap(disk, zxid, { config = {}, operations = Infinity, snapshot = SNAPSHOT } = {}) {
@@ -124,7 +129,7 @@ test.each([
     return { reads: requested(disk, "readAt").length, written: written(disk) };
   });
   expect(large.reads).toBe(small.reads);
-  expect(large.written).toBeLessThan(200);
+  expect(large.written).toBeLessThan(250);
 });
 
 test("a SNAP does not read the padding of a log that the next one continues", () => {

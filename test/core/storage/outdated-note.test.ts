@@ -30,7 +30,7 @@ test.each([
   ["TRUNC", 4, (io) => truncateHistory(io, config, 4)],
   ["restore", NEWEST, (io) => noteRestore(io, named(NEWEST))],
   ...[3, NEWEST].flatMap((zxid) => [
-    ["SNAP from Apache", zxid, (io) => resetHistory(io, config, named(zxid), true)],
+    ["SNAP", zxid, (io) => resetHistory(io, config, named(zxid))],
     ["SNAP that keeps files", zxid, (io) => replaceKeeping(io, config, named(zxid), "replaced", false)],
     ["SNAP that sets files aside", zxid, (io) => replaceKeeping(io, config, named(zxid), "aside", false)],
   ]),
