@@ -27,6 +27,8 @@ const NEWER_CONFIG_IN_DATA =
 const OTHER_CONFIG_IN_DATA =
   "the data comes from an ensemble with other members; those in the configuration files count";
 const OTHER_CONFIG_AT_LEADER = "the configuration belongs to the history that is set aside; the leader's replaces it";
+const RECONFIG_ONLY_IN_LOG =
+  "a restart needs the last reconfig from the log, until ownMembers or the configuration files can be written";
 
 export class Membership {
   readonly view: QuorumView;
@@ -134,6 +136,12 @@ export class Membership {
     const logged = configIn(tree)?.version ?? ZXID_ZERO;
     if (logged > this.view.lastSeen.version) this.#initConfigNode(cx, tree);
     this.#own.onServing(cx, packZxid(epoch, 0));
+  }
+
+  /** Undefined unless a snapshot of `tree` would make a start return to members that have been replaced. */
+  whyNoSnapshot(cx: Context, tree: DataTree): string | undefined {
+    const logged = this.#enabled ? configIn(tree) : undefined;
+    return logged !== undefined && this.#own.needsTxnOf(cx, logged) ? RECONFIG_ONLY_IN_LOG : undefined;
   }
 
   /** Drops the pending configuration at the operator's command, although the log contains it. */

@@ -10,7 +10,8 @@
  * which the server then serves. But the record may lag behind a dynamic file or `.dynamic.next`, and 0.1.0 kept none.
  * In those cases a configuration also counts if it has a member at the same address as the files do. Data without a
  * configuration, such as a member's first snapshot and its logs, gives no reason to doubt a record that lags. Nor does
- * a reconfig txn that has replaced exactly the files' configuration, even if it keeps none of the members.
+ * a reconfig txn that has replaced exactly the files' configuration, even if it keeps none of the members. A snapshot
+ * would hide that txn, so the member takes none until the record or the files are written.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";
@@ -91,6 +92,17 @@ export class OwnMembers {
   onWritten(cx: Context, config: QuorumConfig): void {
     this.#last = config;
     this.file.store(cx);
+  }
+
+  /**
+   * Whether a start would not count `logged` if no reconfig txn in the logs showed where it came from. That is so if it
+   * keeps none of the files' members, while the record lags behind the files. The write of the record is then repeated.
+   */
+  needsTxnOf(cx: Context, logged: QuorumConfig): boolean {
+    const isReplaced = logged.version > this.#last.version && !sharesAddress(this.#last, logged);
+    if (!isReplaced || this.file.stored === this.#text) return false;
+    this.file.store(cx);
+    return true;
   }
 
   /** Configurations from the zxid `first` on belong to this ensemble. */

@@ -19,6 +19,7 @@ import type { PortServer } from "./clients/port.ts";
 import { ClientPort } from "./clients/port.ts";
 import type { ServerFacts } from "./monitoring/monitor.ts";
 import { Monitor } from "./monitoring/monitor.ts";
+import type { DataTree } from "../tree/data-tree.ts";
 import type { Audit } from "../verify.ts";
 
 export class ServerParts {
@@ -62,6 +63,11 @@ export class ServerParts {
     const unknown = this.auth.unknownEnforcedSchemes().join(", ");
     if (unknown !== "") cx.halt(EXIT_INVALID_INVOCATION, `enforce.auth.schemes names unknown schemes: ${unknown}`);
     return unknown === "";
+  }
+
+  /** Undefined if a snapshot of `tree` may be taken now. */
+  whyNoSnapshot(_cx: Context, _tree: DataTree): string | undefined {
+    return undefined;
   }
 
   /** Tells the client port that the txn or sync of `request` has been applied. */

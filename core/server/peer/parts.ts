@@ -1,4 +1,5 @@
 /** What a member of an ensemble keeps for the life of its process, across elections and roles. */
+import type { Context } from "../../actor.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../config.ts";
 import { invariant } from "../../invariant.ts";
@@ -8,6 +9,7 @@ import type { QuorumView } from "../../quorum/view.ts";
 import { Epochs } from "../../storage/member/epochs.ts";
 import { Lineage } from "../../storage/member/lineage-file.ts";
 import { RecoveryCell } from "../../storage/member/recovery-events.ts";
+import type { DataTree } from "../../tree/data-tree.ts";
 import { Restore } from "../../zab/restore.ts";
 import type { PortServer } from "../clients/port.ts";
 import { Contacts } from "../../quorum/contacts.ts";
@@ -42,6 +44,10 @@ export class PeerParts extends ServerParts {
 
   get view(): QuorumView {
     return this.membership.view;
+  }
+
+  override whyNoSnapshot(cx: Context, tree: DataTree): string | undefined {
+    return this.membership.whyNoSnapshot(cx, tree);
   }
 
   override verify(audit: Audit, inFlight: InFlight): void {
