@@ -3,6 +3,7 @@
  * fail. These rows only describe, and decide nothing. The first that applies is the reason, and the last always applies.
  */
 import { cite, linkTo } from "../base/manual.ts";
+import { EPOCH_MAX } from "../base/zxid.ts";
 import type { StorageError } from "../storage/disk/disk-runner.ts";
 import type { Role } from "../zab/role.ts";
 import type { Phase } from "./peer/phase.ts";
@@ -21,11 +22,20 @@ export interface RoleFacts {
   /** The roles in a row that ended before they served. */
   readonly failedRoles: number;
   readonly lastRole: EndedRole | undefined;
+  readonly acceptedEpoch: number;
   /** Why the last write of an epoch failed. */
   readonly diskError: StorageError | undefined;
 }
 
-export type RoleWaitName = "loading" | "stopping" | "diskFull" | "diskError" | "roleFails" | "syncing" | "electing";
+export type RoleWaitName =
+  | "loading"
+  | "stopping"
+  | "diskFull"
+  | "diskError"
+  | "noEpochLeft"
+  | "roleFails"
+  | "syncing"
+  | "electing";
 
 interface RoleWait extends WaitRow {
   readonly command: string;
@@ -72,6 +82,15 @@ export const ROLE_WAITS: Readonly<Record<RoleWaitName, RoleWait>> = {
     advice: "Check the volume of dataDir, and its permissions",
     command: DOCTOR,
     applies: ({ diskError }) => diskError !== undefined,
+  },
+  noEpochLeft: {
+    kind: "failure",
+    says: "has accepted the last epoch, so no new leader can serve",
+    cause: "Each leader needs a new epoch, and the ensemble has used all 2^21 of them.",
+    wayOut: `[Move the data to a new ensemble](${linkTo("epochs")}).`,
+    advice: `Follow ${cite("epochs")}`,
+    command: STATUS,
+    applies: ({ acceptedEpoch, failedRoles }) => acceptedEpoch >= EPOCH_MAX && failedRoles > 0,
   },
   roleFails: {
     kind: "failure",

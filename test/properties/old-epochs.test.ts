@@ -89,3 +89,14 @@ test.each([
   world.until(() => outcomes.length > 0);
   expect(outcomes).toEqual([{ kind: "refused", reason: expect.stringContaining(reason) }]);
 });
+
+test("no member stores the epoch after the last, and each says that none is left", () => {
+  const world = new OldEnsemble(filesOf(EPOCH_MAX - 1));
+  const reasons = () => world.hosts.map(({ actor }) => actor?.monitor.status().waiting?.name);
+  for (let start = 0; start < 2; start++) {
+    for (const { name } of world.hosts) world.ensemble.crash(name);
+    world.ensemble.start();
+    world.until(() => reasons().every((name) => name === "noEpochLeft"));
+    expect(world.hosts.map(({ actor }) => actor.epochs.accepted)).toEqual([EPOCH_MAX, EPOCH_MAX, EPOCH_MAX]);
+  }
+});

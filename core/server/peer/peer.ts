@@ -200,7 +200,14 @@ export class PeerActor implements Actor, PortServer {
   #describe(): ServerFacts {
     const { active, state, phase, isServing, isStopping, lastRole, backoff, files } = this.#life;
     const { diskError, accepted } = this.#parts.epochs;
-    const facts = { phase: phase.kind, isStopping, failedRoles: backoff.failedRoles, lastRole, diskError };
+    const facts = {
+      phase: phase.kind,
+      isStopping,
+      failedRoles: backoff.failedRoles,
+      lastRole,
+      diskError,
+      acceptedEpoch: accepted,
+    };
     const forFiles = waitForStorage(writability(files.phase, this.database?.log), true);
     const { contacts } = this;
     let waiting = forFiles ?? (isServing ? this.waiting : whyNotServing(this.waiting, facts));

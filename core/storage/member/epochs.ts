@@ -166,7 +166,7 @@ export class Epochs {
     while (!this.#isBusy && this.#queue.length > 0) {
       const { file, epoch, done } = this.#queue[0]!;
       const present = file === ACCEPTED ? this.accepted : this.current;
-      const tooHigh = file === CURRENT && epoch > this.accepted;
+      const tooHigh = epoch > (file === CURRENT ? this.accepted : EPOCH_MAX);
       if (epoch > present && !tooHigh) {
         this.#isBusy = true;
         this.#disk.run(
@@ -181,6 +181,7 @@ export class Epochs {
         this.writeFailure = tooHigh
           ? `epoch ${epoch} has not been accepted, ${this.accepted} has`
           : `epoch ${present} has come after epoch ${epoch}`;
+        if (epoch > EPOCH_MAX) this.writeFailure = `no epoch is left: ${epoch} is beyond the last one, ${EPOCH_MAX}`;
       }
       done(cx, epoch === present);
     }
@@ -295,7 +296,7 @@ export function* storedCurrentEpoch(io: DiskIo): DiskJob<number> {
 export function* replaceLostEpochs(io: DiskIo, last: Zxid): DiskJob {
   const accepted = parse(smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPTED))));
   const known = Math.max(typeof accepted === "number" ? accepted : 0, epochOf(last));
-  yield* writeSmallFile(io, ACCEPTED, `${known + LOST_EPOCHS_MAX}`);
+  yield* writeSmallFile(io, ACCEPTED, `${Math.min(known + LOST_EPOCHS_MAX, EPOCH_MAX)}`);
   yield* writeSmallFile(io, CURRENT, `${Math.max(1, epochOf(last))}`);
 }
 

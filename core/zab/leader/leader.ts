@@ -14,7 +14,7 @@
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, ServerMark } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
+import { EPOCH_MAX, ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import type { Reader } from "../../jute/reader.ts";
 import { LOCAL_OWNER } from "../../pipeline/request.ts";
@@ -280,6 +280,7 @@ export class Leader implements Role, LearnerEvents {
     if (epoch === undefined) return;
     invariant(this.#phase === "discovering", "a leader chooses its epoch once");
     invariant(epoch >= this.#host.epochs.accepted, "a new epoch is not below the leader's acceptedEpoch");
+    if (epoch > EPOCH_MAX) return this.#end(`no epoch is left: a member has accepted the last one, ${EPOCH_MAX}`);
     this.#phase = "accepting";
     this.#epoch = epoch;
     // Durable before any learner is sent it.
@@ -355,7 +356,9 @@ export class Leader implements Role, LearnerEvents {
     const first = packZxid(this.#epoch, 0);
     const last = state.tree.lastProcessedZxid;
     // An interrupted SNAP leaves an ensemble's lineage without its data. Members with that data must not follow.
-    const beginsEmpty = last === ZXID_ZERO && epochs.current === 0;
+    // An ensemble that no client has used keeps its identity, or a member that was absent would return as a foreign one.
+    const hasOwnLineage = epochs.current > 0 && lineage.spans.every(({ from }) => epochOf(from) <= epochs.current);
+    const beginsEmpty = last === ZXID_ZERO && !hasOwnLineage;
     if (beginsEmpty) lineage.forgetEnsemble();
     const identity = lineage.identity ?? drawIdentity(prng.fork("identity"), cx.wall, state.tree);
     // Nothing precedes a restored tree, which has a zxid of this epoch.

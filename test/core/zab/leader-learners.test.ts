@@ -160,6 +160,17 @@ test.each([
   expect(identity.beganEmpty).toBe(!isKept);
 });
 
+test("leader: without a txn, it drops a lineage that goes beyond its own epoch, as an interrupted SNAP leaves it", () => {
+  const bench = new LeaderBench({ epoch: 1 });
+  bench.lineage.adopt(parseLineage("ensemble 7 data 0\nspan 100000000 0 9\nspan 200000000 100000005 8\n"));
+  bench.lead();
+  bench.accept(1).announce(2);
+  bench.run();
+  bench.join(2, { accepted: 2 });
+  const { identity, spans } = bench.lineage;
+  expect([spans.map(({ from }) => show(from)), identity.id === 7, identity.beganEmpty]).toEqual([["3:0"], false, true]);
+});
+
 test.each(["acceptedEpoch", "currentEpoch", "lineage"])("leader: it steps down if %s cannot be written", (file) => {
   const bench = new LeaderBench({ voters: [3] });
   failSyncs(bench, file);
