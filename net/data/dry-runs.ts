@@ -6,7 +6,7 @@ import fs from "node:fs";
 import type { Facts, FileName } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { epochOf } from "../../core/base/zxid.ts";
+import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { FUZZY_END_UNKNOWN } from "../../core/storage/log/log-replay.ts";
 import { NO_DATABASE } from "../../core/storage/disk/damage.ts";
@@ -22,6 +22,7 @@ import type { Recovered } from "../../core/storage/startup/recovery.ts";
 import { recover } from "../../core/storage/startup/recovery.ts";
 import type { Salvaged } from "../../core/storage/startup/salvage.ts";
 import { salvage } from "../../core/storage/startup/salvage.ts";
+import { hasChangeAfter } from "../../core/tree/data-age.ts";
 import type { DataConfig } from "./config.ts";
 import { confirmed } from "./live-files.ts";
 import type { Changes } from "./pretended-files.ts";
@@ -126,7 +127,9 @@ function outlookOf(
   warnings: readonly string[],
 ): Outlook {
   const isAhead = fuzzyUntil !== FUZZY_END_UNKNOWN && fuzzyUntil > lastZxid;
-  const isMisnamed = isAhead && (lastZxid === 0 || epochOf(fuzzyUntil) > epochOf(lastZxid));
+  // A leader's snapshot from before the first txn of its epoch records the start of that epoch, and has no later write.
+  const hasLaterWrites = isAhead && (counterOf(fuzzyUntil) > 0 || hasChangeAfter(tree, lastZxid));
+  const isMisnamed = hasLaterWrites && (lastZxid === 0 || epochOf(fuzzyUntil) > epochOf(lastZxid));
   return { zxid: lastZxid, nodes: tree.nodeCount, warnings, ...(isMisnamed && snapshot && { misnamed: snapshot }) };
 }
 

@@ -66,8 +66,9 @@ test("a set of kept files still has the size that 0.10.0 recorded in tailBytes",
   expect(keptSets([], log)).toMatchObject([{ kind: "truncated", tailBytes: 822 }]);
 });
 
-test.each(["standalone", "member-1"])("data verify accepts the data directory %s written by 0.10.0", (name) =>
-  release.expectVerifies(name),
+test.each(["standalone", "member-1", "member-2"])(
+  "data verify accepts the data directory %s written by 0.10.0",
+  (name) => release.expectVerifies(name),
 );
 
 test("a backup saved by 0.10.0 can still be restored", async () => {
