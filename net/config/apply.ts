@@ -18,6 +18,13 @@ const UNSAFE = new Map([
   ["skipACL", { value: "yes", on: "ACLs are off", off: "ACLs are checked" }],
   ["forceSync", { value: "no", on: "fsync is off", off: "writes are synced" }],
 ]);
+/** Protections that a mistyped "true" turns off. */
+const IF_FALSE = new Map([
+  [
+    "emptyStartNeedsAllVoters",
+    "the protection is off: voters that start without their volumes may serve an empty tree",
+  ],
+]);
 /** A fallback for an invalid value of these keys could be weaker than what was meant. */
 const SECURITY = /^(ssl\.|authProvider\.|security\.|admin\.serverAddress|DigestAuthenticationProvider\.digestAlg)/;
 const PATH_KEY = /(Dir|\.dir|File|\.location|Path|\.config)$/;
@@ -82,7 +89,8 @@ export function applyProperty(draft: ConfigDraft, property: Property, place: str
   // Java's Boolean.parseBoolean takes anything but "true" for false.
   const asFalse = row.kind === flag.name && !SECURITY.test(key);
   if (asFalse) row.apply(draft, "false", key);
-  findings.add("strict", `${place}: ${problem} (${asFalse ? "read as false" : `default: ${row.byDefault || "none"}`})`);
+  const effect = asFalse ? ["read as false", IF_FALSE.get(key)].filter(Boolean).join(", so ") : undefined;
+  findings.add("strict", `${place}: ${problem} (${effect ?? `default: ${row.byDefault || "none"}`})`);
 }
 
 /** An earlier start may have stored data under the misread name. */

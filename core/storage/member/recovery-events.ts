@@ -107,6 +107,8 @@ type RoleEvent =
   | { readonly does: "finishRepair" }
   | { readonly does: "serve" };
 
+const GIVEN_UP_EARLIER = "an earlier run of this server has given its history up for another";
+
 export function stateAfter(state: RecoveryState, event: RecoveryEvent): RecoveryState {
   switch (event.does) {
     case "findDamage":
@@ -122,7 +124,7 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     case "start": {
       const { isAlone, startedEmpty, hasAdopted, hold } = event;
       const isGivenUp = state.stored.isGivenUp && !isAlone;
-      const damage = state.memory.damage ?? (isGivenUp ? "an earlier run found that" : undefined);
+      const damage = state.memory.damage ?? (isGivenUp ? GIVEN_UP_EARLIER : undefined);
       const lacksPromises = damage !== undefined && !hasAdopted;
       return changed(state, {
         stored: isAlone ? { isGivenUp: false, openChoice: undefined } : undefined,
