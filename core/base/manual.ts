@@ -52,6 +52,7 @@ export const TOPICS = {
   production: { page: "docs/operate/production.md" },
   sampleConfig: { page: "docs/operate/production.md", section: "Sample zoo.cfg" },
   newEnsemble: { page: "docs/operate/production.md", section: "Start a new ensemble" },
+  apacheCharset: { page: "docs/operate/migration.md", section: "Paths in another charset" },
   containers: { page: "docs/operate/containers.md" },
   containerLogins: { page: "docs/operate/containers.md", section: "Logins" },
   security: { page: "docs/operate/security.md" },

@@ -93,9 +93,10 @@ export class ApplyStage implements TreeListener {
 
   /** A mismatch is reported and not asserted, because the prediction may come from another server. */
   #compareDigest(cx: Context, { zxid, digest: predicted }: Request): void {
-    const digest = this.#state.tree.treeDigest.to53();
+    const { tree } = this.#state;
+    const digest = tree.treeDigest.to53();
     cx.facts.applied(zxid, digest);
-    if (predicted < 0 || predicted === digest) return;
+    if (predicted < 0 || predicted === digest || tree.hasDigest53(predicted)) return;
     this.#state.stats.count("digest_mismatches_count");
     logRefusal(cx.facts, "error", "the tree differs from what its leader predicted", { zxid, invalid: "digest" });
   }

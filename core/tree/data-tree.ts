@@ -309,6 +309,21 @@ export class DataTree implements CursorSource {
   get treeDigest(): AdHash {
     return this.#state.digest;
   }
+  /** @internal Whether a recorded digest is this tree's, with the paths in UTF-8 or in ASCII (ascii-digest.ts). */
+  hasDigest(recorded: Pick<AdHash, "high" | "low">): boolean {
+    const state = this.#state;
+    return state.digest.equals(recorded) || (state.options.digest && state.asciiDigest().sum.equals(recorded));
+  }
+  /** @internal The same for the low 53 bits of a digest. */
+  hasDigest53(recorded: number): boolean {
+    const state = this.#state;
+    return state.digest.to53() === recorded || (state.options.digest && state.asciiDigest().sum.to53() === recorded);
+  }
+  /** @internal A path whose digest depends on the charset, if there is one. Call it only after a mismatch. */
+  findNonAsciiPath(): string | undefined {
+    const n = this.#state.asciiDigest().findNonAscii();
+    return n === NO_NODE ? undefined : this.path(n);
+  }
   /** The CRC state over path and data; 0 for nodes that the digest leaves out. */
   digestPrefixOf(n: NodeRef): number {
     return this.#state.nodes.int(n, At.DIGEST_PREFIX) >>> 0;
@@ -422,6 +437,7 @@ export class DataTree implements CursorSource {
     this.#beginLoading();
     if (!this.#endBulkLoad()) return false;
     this.#loading = false;
+    this.#state.forgetAsciiDigest();
     this.#state.acls.finishLoad();
     this.#quotas.setUp();
     return true;

@@ -6,6 +6,7 @@
 import { crc32Words } from "../base/checksums.ts";
 import { encodeUtf8, encodeUtf8Into } from "../jute/utf8.ts";
 import { AclCache } from "./acl-cache.ts";
+import { AsciiDigest } from "./ascii-digest.ts";
 import { AdHash, digestOfParts } from "./digest.ts";
 import {
   ACL_ID,
@@ -100,6 +101,8 @@ export class TreeState {
   readonly #recent = new Map<string, NodeRef>();
   /** How many more lookups bypass the cache. */
   #cacheBypasses = 0;
+  /** Undefined until a digest has not matched. */
+  #ascii: AsciiDigest | undefined;
 
   constructor(options: TreeOptions) {
     this.options = options;
@@ -211,6 +214,7 @@ export class TreeState {
     this.owners.remove(n);
     if (nodes.int(n, CVERSION) !== 0) this.busyParents.delete(n);
     this.digest.subtract(nodes.int(n, DIGEST) >>> 0);
+    this.#ascii?.onRemoved(n);
     this.index.remove(n);
     const parent = nodes.ref(n, PARENT);
     const next = nodes.ref(n, NEXT_SIBLING);
@@ -243,7 +247,9 @@ export class TreeState {
     nodes.setInt(n, DATA_LENGTH, length);
     const growth = Math.max(0, length) - Math.max(0, before);
     if (growth !== 0) nodes.addUsage(n, 0, growth);
-    if (this.countsInDigest(n)) nodes.setInt(n, DIGEST_PREFIX, digestPrefix ?? this.#prefixOf(n, data));
+    if (!this.countsInDigest(n)) return;
+    nodes.setInt(n, DIGEST_PREFIX, digestPrefix ?? this.#prefixOf(n, data));
+    this.#ascii?.onDataSet(n);
   }
 
   countsInDigest(n: NodeRef): boolean {
@@ -254,8 +260,18 @@ export class TreeState {
   refreshDigest(n: NodeRef): void {
     if (!this.countsInDigest(n)) return;
     const nodes = this.nodes;
-    const digest = digestOfParts(
-      nodes.int(n, DIGEST_PREFIX) >>> 0,
+    const digest = this.digestWith(n, nodes.int(n, DIGEST_PREFIX) >>> 0);
+    this.digest.subtract(nodes.int(n, DIGEST) >>> 0);
+    this.digest.add(digest);
+    nodes.setInt(n, DIGEST, digest);
+    this.#ascii?.onDigestRefreshed(n);
+  }
+
+  /** The node's digest, if `prefix` is the CRC state over its path and data. */
+  digestWith(n: NodeRef, prefix: number): number {
+    const nodes = this.nodes;
+    return digestOfParts(
+      prefix,
       nodes.double(n, CZXID),
       nodes.double(n, MZXID),
       nodes.double(n, PZXID),
@@ -267,9 +283,17 @@ export class TreeState {
       nodes.int(n, OWNER_HIGH),
       nodes.int(n, OWNER_LOW),
     );
-    this.digest.subtract(nodes.int(n, DIGEST) >>> 0);
-    this.digest.add(digest);
-    nodes.setInt(n, DIGEST, digest);
+  }
+
+  /** The first call walks the tree. */
+  asciiDigest(): AsciiDigest {
+    this.#ascii ??= new AsciiDigest(this);
+    return this.#ascii;
+  }
+
+  /** After nodes were added without {@link TreeState.insert}. */
+  forgetAsciiDigest(): void {
+    this.#ascii = undefined;
   }
 
   /** Whether the node is below /zookeeper, where the quota machinery looks. */
@@ -320,6 +344,8 @@ export class TreeState {
       );
     }
     audit.holds(this.digest.equals(digest), "the tree's digest is the sum of its nodes' digests");
+    if (this.#ascii !== undefined)
+      audit.holds(this.#ascii.sum.equals(new AsciiDigest(this).sum), "the ASCII digest is that of the present nodes");
     audit.equal("the bytes of all paths", this.pathBytes, pathBytes);
     audit.sameItems(
       "the busy parents",

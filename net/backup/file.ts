@@ -53,10 +53,7 @@ export function readBackupFile(file: string, config: ServerConfig): BackupFile |
   if (recorded === undefined)
     return { damage: "it does not record its zxid: its end is cut off, or it is an old snapshot that was renamed" };
   const { digest } = reader;
-  const isExact =
-    digest === undefined
-      ? undefined
-      : digest.high === tree.treeDigest.high >>> 0 && digest.low === tree.treeDigest.low >>> 0;
+  const isExact = digest === undefined ? undefined : tree.hasDigest(digest);
   const backup = backupOf({ tree, sessions: reader.sessions }, recorded, isExact);
   // No txn has a zxid whose counter is 0, so none was applied while such a snapshot was written.
   const isAtRest = backup.zxid === named || counterOf(backup.zxid) === 0;

@@ -57,9 +57,11 @@ export class NaiveTree {
     };
   }
 
-  digest(): bigint {
+  /** `encode` gives the bytes of a path. */
+  digest(encode: (path: string) => Uint8Array = (path) => Buffer.from(path)): bigint {
     let sum = 0n;
-    for (const [path, n] of this.nodes) if (!path.startsWith("/zookeeper/")) sum += BigInt(digestOf(path, n));
+    for (const [path, n] of this.nodes)
+      if (!path.startsWith("/zookeeper/")) sum += BigInt(digestOf(encode(path === "/" ? "" : path), n));
     return BigInt.asUintN(64, sum);
   }
 
@@ -176,12 +178,12 @@ export function isTtl(owner: bigint): boolean {
   return BigInt.asUintN(64, owner) >> 40n === 0xff_0000n;
 }
 
-function digestOf(path: string, n: NaiveNode): number {
+function digestOf(path: Uint8Array, n: NaiveNode): number {
   const stat = Buffer.alloc(60);
   [n.czxid, n.mzxid, n.pzxid, n.ctime, n.mtime].forEach((long, i) => stat.writeBigInt64BE(BigInt(long), i * 8));
   [n.version, n.cversion, n.aversion].forEach((int, i) => stat.writeInt32BE(int, 40 + i * 4));
   stat.writeBigInt64BE(n.owner, 52);
-  return crc32(Buffer.concat([Buffer.from(path === "/" ? "" : path), n.data ?? NO_BYTES, stat]));
+  return crc32(Buffer.concat([path, n.data ?? NO_BYTES, stat]));
 }
 
 function node(data: Uint8Array | null, acl: readonly Acl[]): NaiveNode {

@@ -5,6 +5,7 @@
 import type { Context, Millis } from "../../actor.ts";
 import { Deque } from "../../base/deque.ts";
 import type { SessionId } from "../../base/ids.ts";
+import { cite } from "../../base/manual.ts";
 import { ZXID_ZERO, counterOf, epochOf, formatZxid } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
@@ -85,6 +86,10 @@ const HOLE_CAUSES =
   "Either the disk lost a write, or this is a copy that was made while the server wrote to the log. " +
   "A repair of such a copy loses only writes that were made during the copying";
 
+const OTHER_CHARSET =
+  "a digest does not match, and a path is not ASCII. If Apache ZooKeeper wrote these files with a default charset " +
+  `other than UTF-8 or ASCII, they may be intact. Before any repair, see ${cite("apacheCharset")}`;
+
 /** Whether a power loss may have taken any part of the logs that was written lately, and not only their end. */
 export function mayLackWrites({ forceSync, description }: ServerConfig): boolean {
   return forceSync === false && description.lostPower?.() === true;
@@ -143,11 +148,11 @@ export class LogReplay {
     const { digest, tree } = input;
     this.fuzzyUntil = input.fuzzyUntil;
     this.#expectedDigest = digest !== undefined && digest.zxid >= tree.lastProcessedZxid ? digest : undefined;
-    this.#checkSnapshotDigest(tree.lastProcessedZxid);
   }
 
   /** Throws if a log is damaged or txns are missing. */
   *run(io: DiskIo): DiskJob {
+    this.#checkSnapshotDigest(io.cx, this.#lastZxid);
     const progress = progressLog(io.cx, "replaying the transaction log");
     for (; this.#index < this.#input.logs.length; this.#index++) {
       const reader = new TxnLogReader(this.#log.zxid, this.#lengthMax, this.#limits.logChunkBytes);
@@ -253,7 +258,7 @@ export class LogReplay {
     this.#input.tree.apply(header, this.#planted?.(txn) ?? txn, NO_LISTENER);
     this.txnsReplayed++;
     this.firstReplayed ??= zxid;
-    this.#compareDigest(zxid, digest);
+    this.#compareDigest(cx, zxid, digest);
     // The txn is too long to send, so a learner that lacks it gets a snapshot.
     if (end - start > this.#lengthMax) this.#committed.clear();
     else this.#committed.push({ zxid, payload: bytes.subarray(start, end) });
@@ -298,35 +303,41 @@ export class LogReplay {
     this.#lastZxid = zxid;
   }
 
-  #compareDigest(zxid: Zxid, digest: TxnDigest | undefined): void {
+  #compareDigest(cx: Context, zxid: Zxid, digest: TxnDigest | undefined): void {
     if (!this.#config.digestEnabled) return;
-    if (this.#expectedDigest !== undefined) return this.#checkSnapshotDigest(zxid);
+    if (this.#expectedDigest !== undefined) return this.#checkSnapshotDigest(cx, zxid);
     if (digest?.version !== DIGEST_VERSION) return;
     const { tree } = this.#input;
-    const same = tree.treeDigest.equals(digest);
+    const same = tree.hasDigest(digest);
     // Vivarium 0.1.0 stored a leader's fuzzy snapshot as if it were exact.
     const mayBeUnrecorded = !same && !this.#hasCompared && !this.#input.bugs.snapFuzzinessUnrecorded;
     if (mayBeUnrecorded && this.fuzzyUntil <= zxid && hasChangeAfter(tree, zxid)) this.fuzzyUntil = FUZZY_END_UNKNOWN;
     this.#hasCompared = true;
     if (same && this.fuzzyUntil === FUZZY_END_UNKNOWN) this.fuzzyUntil = zxid;
-    if (same || zxid >= this.fuzzyUntil) this.#onDigest(zxid, same);
+    if (same || zxid >= this.fuzzyUntil) this.#onDigest(cx, zxid, same);
   }
 
-  #checkSnapshotDigest(zxid: Zxid): void {
+  #checkSnapshotDigest(cx: Context, zxid: Zxid): void {
     const recorded = this.#expectedDigest;
     if (recorded === undefined || zxid < recorded.zxid) return;
     this.#expectedDigest = undefined;
-    const same = this.#input.tree.treeDigest.equals(recorded);
-    if (zxid === recorded.zxid && this.#config.digestEnabled) this.#onDigest(zxid, same);
+    if (zxid !== recorded.zxid || !this.#config.digestEnabled) return;
+    this.#onDigest(cx, zxid, this.#input.tree.hasDigest(recorded));
   }
 
   /** `same`: the tree's digest equals the one recorded at `zxid`. */
-  #onDigest(zxid: Zxid, same: boolean): void {
+  #onDigest(cx: Context, zxid: Zxid, same: boolean): void {
     if (same) this.lastMatchAt = zxid;
+    else if (this.digestMismatches === 0) this.#warnOfCharset(cx);
     const gap = this.#suspectGap;
     if (same) this.#suspectGap = undefined;
     else if (gap !== undefined && this.digestMismatches === 0) throw gap.report;
     else if (this.digestMismatches++ === 0) this.firstMismatchAt = zxid;
+  }
+
+  #warnOfCharset(cx: Context): void {
+    const path = this.#input.tree.findNonAsciiPath();
+    if (path !== undefined) cx.facts.log("warn", OTHER_CHARSET, { path });
   }
 
   #gapAt(last: Zxid, zxid: Zxid): DamageError {

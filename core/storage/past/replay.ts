@@ -58,7 +58,7 @@ export class PastTree {
     const isAtRest =
       digest !== undefined &&
       (digest.zxid <= snapshot.zxid || (snapshot.zxid < 0 && pathsWithoutAcl(tree).length === 0));
-    const isProven = isAtRest && tree.treeDigest.equals(digest);
+    const isProven = isAtRest && tree.hasDigest(digest);
     const past = new PastTree(files, tree, snapshot.zxid, fuzzyEnd, isProven ? digest.zxid : undefined);
     past.#recorded = digest;
     if (past.isExact && digest !== undefined) past.isExact = past.#isUnbroken = isProven;
@@ -82,7 +82,7 @@ export class PastTree {
     const isPastSnapshot = header.zxid >= this.fuzzyEnd;
     this.#isUnbroken &&= isAdjacent;
     if (digest?.version === DIGEST_VERSION) {
-      this.isExact = this.tree.treeDigest.equals(digest);
+      this.isExact = this.tree.hasDigest(digest);
       this.#isUnbroken = this.isExact || (this.#isUnbroken && !isPastSnapshot);
     } else this.isExact = isAdjacent && (this.isExact || (this.#isUnbroken && isPastSnapshot));
   }

@@ -75,7 +75,7 @@ export class Continuity {
   onApplied(cx: Context, { zxid, digest, txn }: Request): string | undefined {
     if (digest < 0 && txn?.type === OpCode.error) return undefined;
     if (zxid >= this.#doubtUntil!) this.#doubtUntil = undefined;
-    if (digest < 0 || digest === this.#host.state.tree.treeDigest.to53()) return undefined;
+    if (digest < 0 || this.#host.state.tree.hasDigest53(digest)) return undefined;
     const evidence = `the tree lacks the leader's digest after ${formatZxid(zxid)}`;
     this.#host.onOtherHistory(cx, evidence);
     return evidence;

@@ -65,6 +65,8 @@ export class History {
   readonly tree: DataTree = new DataTree({ extendedTypes: false, emulate353: false, digest: true });
   readonly sessions: Map<SessionId, number> = new Map();
   readonly txns: Logged[] = [];
+  /** The digest that it logs with each txn. */
+  digestOf: (tree: DataTree) => { readonly high: number; readonly low: number } = (tree) => tree.treeDigest;
   #zxid: Zxid;
 
   constructor(epoch = 1) {
@@ -103,7 +105,7 @@ export class History {
     this.tree.apply(header, txn, NO_LISTENER);
     if (txn.type === OpCode.createSession) this.sessions.set(header.clientId, txn.timeOut);
     else if (txn.type === OpCode.closeSession) this.sessions.delete(header.clientId);
-    const { high, low } = this.tree.treeDigest;
+    const { high, low } = this.digestOf(this.tree);
     const digest = txn.type === OpCode.error ? undefined : { version: DIGEST_VERSION, high, low };
     const w = new Writer();
     writeTxnEntry(w, { header, txn, digest });
