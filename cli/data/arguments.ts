@@ -30,12 +30,15 @@ export async function run(action: () => Promise<boolean>, command: string = "dat
   }
 }
 
-export function configOf(server: string, { logDir }: LogDirOption): ServeConfig {
+/** With `logs`, dataDir may be a new volume on which the member has not started yet. */
+type Needed = "both volumes" | "logs";
+
+export function configOf(server: string, { logDir }: LogDirOption, needed: Needed = "both volumes"): ServeConfig {
   if (statOfServerFiles(server).isFile()) {
     if (logDir !== undefined) refuse("--log-dir goes with a data directory; a zoo.cfg names its own dataLogDir");
     if (kindOfFile(server) !== undefined)
       refuse(`${server} is a data file; name its data directory, or use "vivarium data print"`);
-    return requireDataDirectories(readConfigFile(server, { env: process.env }));
+    return requireDataDirectories(readConfigFile(server, { env: process.env }), needed);
   }
   const root = (directory: string): string =>
     path.resolve(directory, path.basename(path.resolve(directory)) === "version-2" ? ".." : ".");
@@ -45,7 +48,7 @@ export function configOf(server: string, { logDir }: LogDirOption): ServeConfig 
     dataLogDir: root(logDir ?? server),
     "jute.maxbuffer": RECORD_BYTES_MAX,
   };
-  const config = requireDataDirectories(configFromSettings(settings));
+  const config = requireDataDirectories(configFromSettings(settings), needed);
   // Without its logs a healthy history can look damaged, and a damaged one healthy.
   if (logDir === undefined && historyOf(config).logs.length === 0) {
     refuse(
@@ -54,13 +57,17 @@ export function configOf(server: string, { logDir }: LogDirOption): ServeConfig 
         "If there are no logs, as in a backup of only a snapshot, give the same directory again as --log-dir.",
     );
   }
-  return hasEpochs(config) ? { ...config, server: { ...config.server, ensemble: DEFAULT_ENSEMBLE_CONFIG } } : config;
+  const mayBeMember = hasEpochs(config) || !isDataDirectory(config.dataDir);
+  return mayBeMember ? { ...config, server: { ...config.server, ensemble: DEFAULT_ENSEMBLE_CONFIG } } : config;
 }
 
-function requireDataDirectories(config: ServeConfig): ServeConfig {
-  const missing = [config.dataDir, config.dataLogDir].find(
-    (directory) => !fs.existsSync(path.join(directory, "version-2")),
-  );
+export function isDataDirectory(directory: string): boolean {
+  return fs.existsSync(path.join(directory, "version-2"));
+}
+
+function requireDataDirectories(config: ServeConfig, needed: Needed): ServeConfig {
+  const directories = needed === "logs" ? [config.dataLogDir] : [config.dataDir, config.dataLogDir];
+  const missing = directories.find((directory) => !isDataDirectory(directory));
   return missing === undefined
     ? config
     : refuse(`${missing} is not a data directory: it has no version-2. First check that its volume is mounted`);

@@ -46,7 +46,8 @@ Without a flag it continues from the best copy, if there is no doubt which that 
 
 It first shows the writes in this member's logs that it gives up, and does not ask. To see
 them before you decide, run it with --dry-run beside each member. That reads past damage, and
-needs no snapshot.
+needs no snapshot. If the member's history may differ from the copy's, it counts all of the
+member's writes, and then those after the copy's zxid.
 
 It then waits up to 15 s for the outcome, and prints it, or what remains to be done.
 
@@ -195,6 +196,7 @@ export function register(command: Command): void {
           const config = configOf(
             server,
             logDir === undefined && statOf(server).isFile() ? {} : { logDir: logDir ?? server },
+            dryRun ? "logs" : "both volumes",
           );
           if (config.server.ensemble === undefined)
             refuse(`${server} is not of a member of an ensemble; for a single server, use "vivarium data repair"`);

@@ -21,12 +21,24 @@ import type { ServeConfig } from "../../net/config/file.ts";
 import { historyOf, planSalvage, tryStart } from "../../net/data/dry-runs.ts";
 import { originalName, readLog } from "../../net/data/read-files.ts";
 import { pathOf, runJobReadOnly } from "../../net/data/read-only-host.ts";
+import { isDataDirectory } from "./arguments.ts";
 import { NO_WRITES } from "./kept.ts";
 import { hex, recordLine, txnRecord } from "./records.ts";
 import { quoted } from "../options/usage.ts";
 
 const SAMPLE_MAX = 10;
 const LINE_MAX = 300;
+const IF_SAME_HISTORY =
+  "The next count leaves out the writes up to the copy's zxid. The copy has those only if it is an earlier state of " +
+  "the same history, so a count of 0 does not prove that nothing is given up.";
+
+interface Writes {
+  /** Their number and range, and the first few. */
+  readonly lines: readonly string[];
+  /** A line for each part of the logs that cannot be read. */
+  readonly damage: readonly string[];
+  readonly lastLogged: number;
+}
 
 export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined): Generator<string> {
   const logs = logsOf(config);
@@ -40,9 +52,11 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   // Two sides that took writes while apart have used the same zxids.
   const mayHaveDiverged = isForeign || (copy !== undefined && epoch > epochOf(copy.zxid));
   const after = mayHaveDiverged ? ZXID_ZERO : (named ?? survivingZxid(config));
-  const { lines, lastLogged } = writesAfter(config, logs, after);
+  const { lines, damage, lastLogged } = writesAfter(config, logs, after);
   const last = Math.max(lastLogged, snapshot?.zxid ?? 0);
 
+  if (!isDataDirectory(config.dataDir))
+    yield `${config.dataDir} has no version-2, so only the logs are read. First check that its volume is mounted.`;
   if (last === 0) yield "No transaction was found on this member.";
   else if (copy === undefined) yield `This member loads up to ${hex(after)}. A better copy may have its later writes.`;
   else if (isEmptyCopy(copy)) yield "An empty start gives up this member's whole history.";
@@ -63,8 +77,14 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
       "To list all its writes, pass --empty --dry-run in place of --copy."
     );
   }
-  if (logs.length > 0) yield* lines;
-  else
+  if (logs.length > 0) {
+    yield* lines;
+    if (mayHaveDiverged && named !== undefined && named > 0) {
+      yield IF_SAME_HISTORY;
+      yield* writesAfter(config, logs, named).lines;
+    }
+    yield* damage;
+  } else
     yield `${config.dataLogDir} holds no log, so the writes cannot be listed. A seeded member has none. If this member's dataLogDir is another directory, name it with --log-dir.`;
   if (snapshot !== undefined && snapshot.zxid > after)
     yield `A snapshot may hold more: ${printCommand(pathOf(config, snapshot.file))}`;
@@ -95,7 +115,7 @@ function survivingZxid(config: ServeConfig): Zxid {
 }
 
 /** Decodes only the sample and the headers, because a log may have millions of txns. */
-function writesAfter(config: ServeConfig, logs: LogFile[], after: Zxid): { lines: string[]; lastLogged: number } {
+function writesAfter(config: ServeConfig, logs: LogFile[], after: Zxid): Writes {
   const [sample, commands, damage]: [string[], string[], string[]] = [[], [], []];
   let [count, first, last, lastLogged, from, to] = [0, 0, 0, 0, 0, 0];
   // The logs from before a repair may overlap with later ones.
@@ -120,10 +140,10 @@ function writesAfter(config: ServeConfig, logs: LogFile[], after: Zxid): { lines
     if (count > before) commands.push(`  ${printCommand(file)}`);
   }
   const title = `Readable writes${after > 0 ? ` after ${hex(after)}` : ""}: ${count}`;
-  if (count === 0) return { lines: [`${title}.`, ...damage], lastLogged };
+  if (count === 0) return { lines: [`${title}.`], damage, lastLogged };
   const range = `${hex(first)} (${new Date(from).toJSON()}) to ${hex(last)} (${new Date(to).toJSON()})`;
   const rest = count > SAMPLE_MAX ? `${count - SAMPLE_MAX} more are not shown. ` : "";
-  return { lines: [`${title}, from ${range}.`, ...sample, `${rest}To see all:`, ...commands, ...damage], lastLogged };
+  return { lines: [`${title}, from ${range}.`, ...sample, `${rest}To see all:`, ...commands], damage, lastLogged };
 }
 
 function printCommand(file: string): string {

@@ -251,3 +251,23 @@ fullTest(
     expect(fs.readdirSync(seeded.path("data"))).toContainEqual(expect.stringMatching(/^set-aside/));
   },
 );
+
+test("a dry run reads the logs of a member whose dataDir is new, and the real command refuses it", async () => {
+  const sites = await startThree("dataLogDir=./logs", "preAllocSize=64");
+  const site = sites[0]!;
+  const zk = await site.connect();
+  await zk.create("/late", null);
+  await zk.close();
+  for (const each of sites) await each.server.stop();
+  fs.rmSync(site.path("data/version-2"), { recursive: true });
+
+  const command = "vivarium data accept-loss --copy 1:0x100000001";
+  for (const member of [`"${site.file}"`, `"${site.path("data")}" --log-dir "${site.path("logs")}"`]) {
+    const shown = /volume is mounted.*Readable writes after 0x100000001: 1,.*path=\/late /s;
+    expect(await run(`${command} ${member} --dry-run`)).toEqual({ code: 0, output: expect.stringMatching(shown) });
+  }
+  const refused = { code: 2, output: expect.stringContaining("it has no version-2") };
+  expect(await run(`${command} "${site.file}"`)).toEqual(refused);
+  fs.rmSync(site.path("logs/version-2"), { recursive: true });
+  expect(await run(`${command} "${site.file}" --dry-run`)).toEqual(refused);
+});

@@ -43,6 +43,30 @@ test("an intact member: the writes after the copy, or all if the copy may be ano
   expect(shown(site, parseCopy("1:0x100000015"))).toContain("nothing is given up here. Otherwise");
 });
 
+test("a member that may have another history: all writes, and then those after the copy's zxid", async () => {
+  const { site, copyAt } = await stoppedMember();
+  const counts = (copy?: CopyName) => shown(site, copy).match(/^Readable writes[^:]*: \d+/gm);
+  expect(counts(copyAt("0x100000010"))).toEqual(["Readable writes after 0x100000010: 4"]);
+  expect(counts(copyAt("0x3"))).toEqual(["Readable writes: 19", "Readable writes after 0x3: 19"]);
+
+  const logs = fs.readFileSync(site.path(LOG));
+  fs.rmSync(site.path("data/version-2"), { recursive: true });
+  site.write(LOG, logs);
+  const behind = copyAt("0x100000010");
+  expect(counts(behind)).toEqual(["Readable writes: 19", "Readable writes after 0x100000010: 4"]);
+  const [, atStake] = shown(site, behind).split("Readable writes after");
+  expect(atStake!.match(/path=\S+/g)).toEqual(["path=/n17", "path=/n18", "path=/n19", "path=/n20"]);
+  expect(shown(site, copyAt("0x100000014"))).toMatch(
+    /0 does not prove that nothing .*\nReadable writes after \w+: 0\./,
+  );
+  expect(counts(EMPTY_COPY)).toEqual(["Readable writes: 19"]);
+
+  logs[logs.indexOf("/n18")]! ^= 1;
+  site.write(LOG, logs);
+  expect(counts(behind)).toEqual(["Readable writes: 18", "Readable writes after 0x100000010: 3"]);
+  expect(shown(site, behind).match(/What is unreadable/g)).toHaveLength(1);
+});
+
 test("a damaged member: the writes past the damage, in a repair, and without a snapshot", async () => {
   const { site, copyAt } = await stoppedMember();
   const bytes = fs.readFileSync(site.path(LOG));
