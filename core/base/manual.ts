@@ -13,6 +13,7 @@ export const TOPICS = {
   notServing: { page: "docs/runbooks/not-serving.md" },
   refusals: { page: "docs/runbooks/not-serving.md", section: "Members that refuse each other" },
   lostQuorum: { page: "docs/runbooks/lost-quorum.md" },
+  saveWrites: { page: "docs/runbooks/lost-quorum.md", section: "Save the writes at stake" },
   afterLoss: { page: "docs/runbooks/lost-quorum.md", section: "After a loss" },
   missingLogs: { page: "docs/runbooks/lost-quorum.md", section: "If members find no logs" },
   automaticRecovery: { page: "docs/runbooks/lost-quorum.md", section: "Automatic recovery" },

@@ -233,6 +233,36 @@ runbookTest(
   },
 );
 
+runbookTest(test, "runbooks: save the writes at stake in a lost quorum", { save: "saveWrites" }, async ({ save }) => {
+  const site = await running(3);
+  const [one, two, three] = site.members;
+  await one.stop();
+  await site.expectServed([two, three], { kept: 20 });
+  await write(two, "late", 7);
+  await Promise.all([two.kill(), three.kill()]);
+  for (const member of [two, three]) {
+    fs.rmSync(member.dataDir, { recursive: true });
+    await site.run("writeId", member);
+  }
+  await Promise.all([site.start(one), site.start(two)]);
+  await awaitWait(one, /^Command: .* --copy/m);
+  const { output } = await run("sh", ["-c", STATUS], site.shellOf(one, {}));
+  const COPY = /^Command: .* --copy (\S+)/m.exec(output)![1]!;
+  // The third member has not started on its new dataDir.
+  for (const member of [two, three])
+    expect(await site.run("previewLoss", member, { COPY })).toMatch(/writes after .*path=\/late-node-000 /s);
+
+  const cwd = temporaryDirectory("rescue");
+  const variables = { FROM_DATA: path.join(cwd, "data"), FROM_LOGS: path.join(cwd, "logs") };
+  fs.cpSync(filesOf(one).FROM_DATA, variables.FROM_DATA, { recursive: true });
+  fs.cpSync(filesOf(two).FROM_LOGS, variables.FROM_LOGS, { recursive: true });
+  await save.run(site, one, 0, { cwd });
+  expect(await save.run(site, one, 1, { cwd, variables })).not.toContain("Warning");
+  await site.empty(one, two, three);
+  await site.seed(variables, [one, two, three], []);
+  await site.expectServed(site.members, { kept: 20, late: 7 });
+});
+
 runbookTest(
   fullTest,
   "runbooks: choose between two ensembles, and read the other's data",
