@@ -552,7 +552,8 @@ runbookTest(
         });
       fs.writeFileSync(member.configFile, text);
     }
-    expect(await checklist.run(site, site.members[0], "vivarium doctor zoo.cfg")).toContain("Check passed");
+    fs.rmSync(site.members[0].dataDir, { recursive: true });
+    expect(await checklist.run(site, site.members[0], 0)).toContain("Check passed");
     for (const member of site.members) {
       fs.rmSync(member.dataDir, { recursive: true });
       await first.run(site, member, 0);

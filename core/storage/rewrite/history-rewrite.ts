@@ -119,6 +119,7 @@ export function* resetHistory(io: DiskIo, config: ServerConfig, snapshot: FileNa
   yield* recordNewestReplaced(io, note, plan);
   yield* writeNote(io, note);
   yield* carryOut(io, snapshotZxidOf(snapshot), plan, undefined);
+  yield* io.remove([NEWEST_REPLACED]);
 }
 
 function* planReset(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob<RewritePlan> {
@@ -211,7 +212,7 @@ function* finishReplacing(
   if (tail !== undefined) yield* io.remove([NEXT_TAIL]);
   yield* isRepair ? writeNote(io, REPAIR_REQUESTED) : removeNote(io);
   if (how === "aside" && identity !== undefined) yield* io.remove([NEXT_IDENTITY]);
-  if (how === "aside" && !isRepair) yield* io.remove([NEWEST_REPLACED]);
+  if (!isRepair) yield* io.remove([NEWEST_REPLACED]);
 }
 
 /** The identity that was stored for the change of this `time`. A crash may have left that of another change. */

@@ -21,7 +21,7 @@ import type { HistoryFiles } from "../disk/listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "../disk/small-file.ts";
 import { asideDirectory } from "./set-aside.ts";
 
-/** It may stay until the history is next read from the disk. */
+/** After a TRUNC or a crash, it stays until the history is next read from the disk. */
 export const NEWEST_REPLACED: FileName = fileIn(SNAPSHOT_DIRECTORY, "newestReplaced");
 
 /** A log's header, and the checksum and header of its first txn. */

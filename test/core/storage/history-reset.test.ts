@@ -92,7 +92,7 @@ test("replacing a history also removes an old snapshot with the same zxid but an
   const name = "data/version-2/snapshot.3";
   const storage = new SimStorage(new Map(history.files()).set(name, plain.files().get(name)!));
   expect(reset(storage, 3 as Zxid, Infinity, "gz")).toBe("done");
-  expect([...storage.files().keys()]).toEqual([NEWEST_REPLACED, "data/version-2/reached.3", `${name}.gz`]);
+  expect([...storage.files().keys()]).toEqual(["data/version-2/reached.3", `${name}.gz`]);
 });
 
 test("replacing a history with a snapshot removes nothing if that snapshot is missing", () => {
