@@ -119,6 +119,7 @@ export class Ensemble {
         serversInRole(role, this.names, this.leader(), (name) => this.roles.of(name).code === ROLE_CODES.following),
     });
     this.world.faultCheck = undefined;
+    this.world.network.model = "recorded";
     for (const id of ids) this.#addServer(options, id);
   }
 

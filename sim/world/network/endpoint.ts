@@ -9,6 +9,7 @@ import type { Micros } from "../../base/time.ts";
 import type { Agenda, Subject } from "../kernel/agenda.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { Pipe } from "./pipe.ts";
+import type { Segment } from "./pipe.ts";
 import { poison } from "../kernel/poison.ts";
 
 /** An accepted endpoint whose actor has not been notified yet. */
@@ -38,6 +39,8 @@ export interface NetworkUser {
 interface Links {
   readonly agenda: Agenda;
   readonly profile: { readonly highWater?: number };
+  readonly model: "contract" | "recorded";
+  readonly joinsSegments: boolean;
   readonly tap: ((side: Side, to: string, bytes: Uint8Array, start: number, end: number) => void) | undefined;
   readonly onDelivery: ((pipe: Pipe, bytes: Uint8Array) => void) | undefined;
   blocked(from: NetworkUser, to: NetworkUser, hasTraffic?: boolean): boolean;
@@ -64,6 +67,7 @@ export const Kind = {
   accepted: 9,
   retransmit: 10,
   abort: 11,
+  joinableSegment: 12,
 } as const;
 export const CAUSES: readonly CloseCause[] = ["peer", "refused", "unreachable", "reset", "local"];
 /** Unacknowledged data is retransmitted with exponential backoff until the connection times out. */
@@ -154,12 +158,15 @@ export class Side implements Subject {
     this.#noteDrainedWhilePaused();
     this.#network.tap?.(this, this.#other?.name ?? "", bytes, start, end);
     this.#out.push(bytes, start, end);
+    // The actor sees this size in `queued`, even if the window then takes it all.
+    if (this.#network.model === "contract") this.#noteBacklog();
   }
 
   /** Hands queued bytes to the network, as far as the window and partitions allow. */
   pump(): void {
     const out = this.#out;
     if (this.#in === undefined || out.finSent) return;
+    if (this.#state === "connecting" && this.#network.joinsSegments) return;
     const peer = this.peer;
     if (peer === undefined) return this.#sendHalfOpen();
     if (this.#network.blocked(this.host, peer.host, out.tail > out.handed || out.finishing)) return this.#noteBacklog();
@@ -190,13 +197,14 @@ export class Side implements Subject {
     this.#isEndHeld = false;
     if (!this.#isLive) return;
     this.#schedule(Kind.closed, CAUSES.indexOf("local"), this.#lateness);
+    if (this.#state === "connecting" && this.#network.model === "contract") this.#out.tail = this.#out.handed;
     this.#state = "closed";
     this.#out.finishing = true;
     if (this.#in === undefined) this.#network.forget(this);
     else {
       this.#discardInput();
       this.pump();
-      if (within === undefined || this.#out.finSent) return;
+      if (within === undefined || within === Infinity || this.#out.finSent) return;
       this.#schedule(Kind.abort, 0, within * MICROS_PER_MILLI);
     }
   }
@@ -264,10 +272,12 @@ export class Side implements Subject {
     if (this.peer !== undefined && inFlight > 1) this.peer.#cut ??= { left: Math.max(1, inFlight - lost), how };
   }
 
-  happen(kind: number, n: number): void {
+  happen(kind: number, n: number, what?: object): void {
     switch (kind) {
       case Kind.segment:
         return this.#onSegment(n);
+      case Kind.joinableSegment:
+        return this.#onJoinableSegment(what as Segment);
       case Kind.deliver:
         return this.#onDeliver();
       case Kind.fin:
@@ -325,6 +335,11 @@ export class Side implements Subject {
     this.host.connected(this);
     this.pump();
     this.#deliverSoon();
+  }
+
+  #onJoinableSegment(segment: Segment): void {
+    if (this.#in?.joinable === segment) this.#in.joinable = undefined;
+    this.#onSegment(segment.length);
   }
 
   #onSegment(length: number): void {
@@ -398,6 +413,12 @@ export class Side implements Subject {
     if (!this.#isLive) return;
     if (this.host.paused) return this.host.defer(this, Kind.drained, 0);
     this.#drainsDue--;
+    if (this.#network.model === "contract") {
+      if (this.#drainsDue > 0) return;
+      // Another event may have sent more since. The report then waits for those bytes too.
+      this.#needsDrained = this.queued > 0 || this.#state === "connecting";
+      if (this.#needsDrained) return;
+    }
     if (this.#paused) this.#drainedWhilePausedAt = this.#network.agenda.now;
     this.host.drained(this);
   }

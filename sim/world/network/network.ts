@@ -11,7 +11,7 @@ import type { Agenda } from "../kernel/agenda.ts";
 import type { Micros } from "../../base/time.ts";
 import type { End, Impairment, Refusal } from "./impairments.ts";
 import { Impairments } from "./impairments.ts";
-import type { Pipe } from "./pipe.ts";
+import type { Pipe, Segment } from "./pipe.ts";
 import type { Range } from "../../base/random.ts";
 import { drawFrom } from "../../base/random.ts";
 import { CAUSES, Kind, NO_CONN, Side } from "./endpoint.ts";
@@ -21,7 +21,10 @@ import type { NetworkUser } from "./endpoint.ts";
 export interface NetworkProfile {
   /** The one-way latency of a segment. Segments of one direction never overtake each other. */
   readonly latency: Range;
-  /** `whole`: one segment per event. `some`: sometimes two, often split in the length. `bytes`: tiny segments. */
+  /**
+   * `whole`: one segment per event. `some`: sometimes two, often split in the length. `bytes`: tiny segments. In a
+   * `Simulator` that you construct, the last two also join the bytes of several events, within `latency`.
+   */
   readonly segmentation: "whole" | "some" | "bytes";
   /** The bytes that may be in flight or unread in one direction. The rest is queued at the sender. */
   readonly window: number;
@@ -63,8 +66,16 @@ export class Network {
   tap: Tap | undefined;
   /** Sees the bytes of a pipe just before the receiving actor does. */
   onDelivery: ((pipe: Pipe, bytes: Uint8Array) => void) | undefined;
+  /**
+   * @internal `contract` follows the host contract in full. An ensemble uses `recorded`, so that the seeds and hashes
+   * of saved runs stay valid. That model joins no segments, reports a drain only if the queue was above the mark after
+   * the window was filled, and may send before `onConnected`.
+   */
+  model: "contract" | "recorded" = "contract";
   #taps: readonly Tap[] = [];
   readonly #prng: Prng;
+  /** Decides which segments join. */
+  readonly #joinPrng: Prng;
   readonly #listeners: Map<Address, Listener> = new Map();
   /** A connection outlives the listener that accepted it. */
   readonly #ports: Map<Address, Port> = new Map();
@@ -77,7 +88,13 @@ export class Network {
     this.agenda = agenda;
     this.profile = profile;
     this.#prng = prng;
+    this.#joinPrng = prng.fork("joins");
     this.#impairments = new Impairments(prng.fork("impairments"), agenda.interference);
+  }
+
+  /** @internal Whether the bytes of several events may share a segment. */
+  get joinsSegments(): boolean {
+    return this.model === "contract" && this.profile.segmentation !== "whole";
   }
 
   /** Adds a tap until {@link End} is called. A tap must not change the simulation. */
@@ -229,11 +246,32 @@ export class Network {
     const impairments = this.#impairments;
     if (impairments.any) impairments.carry(from.host.name, to.host.name, out.bytes, out.handed, length);
     out.handed += length;
+    if (this.joinsSegments) return this.#segmentJoining(from, to, length);
     let left = length;
     while (left > 0) {
       const piece = this.#segmentLength(left);
       this.agenda.schedule(this.#arrival(from, to, piece), to, Kind.segment, piece);
       left -= piece;
+    }
+  }
+
+  /** The first piece may join the segment before it, unless it would then arrive sooner than the link allows. */
+  #segmentJoining(from: Side, to: Side, length: number): void {
+    const out = from.outgoing;
+    let left = length;
+    while (left > 0) {
+      const piece = this.#segmentLength(left);
+      const delay = this.#faultDelay(from, to, piece);
+      const earliest = this.agenda.now + this.profile.latency[0] + delay;
+      const previous = left === length ? out.joinable : undefined;
+      left -= piece;
+      if (previous !== undefined && previous.arrival >= earliest && this.#joinPrng.chance(1, 2)) {
+        previous.length += piece;
+        continue;
+      }
+      const segment: Segment = { arrival: this.#arrivalAfter(out, delay), length: piece };
+      out.joinable = segment;
+      this.agenda.schedule(segment.arrival, to, Kind.joinableSegment, 0, segment);
     }
   }
 
@@ -275,10 +313,13 @@ export class Network {
   }
 
   #arrival(from: Side, to: Side, length = 0): Micros {
-    const out = from.outgoing;
-    const { now } = this.agenda;
-    const later = this.#impairments.any ? this.#impairments.delay(from.host.name, to.host.name, length, now) : 0;
-    const at = Math.max(out.lastArrival, now + this.#latency() + later);
+    return this.#arrivalAfter(from.outgoing, this.#faultDelay(from, to, length));
+  }
+  #faultDelay(from: Side, to: Side, length: number): Micros {
+    return this.#impairments.any ? this.#impairments.delay(from.host.name, to.host.name, length, this.agenda.now) : 0;
+  }
+  #arrivalAfter(out: Pipe, later: Micros): Micros {
+    const at = Math.max(out.lastArrival, this.agenda.now + this.#latency() + later);
     if (later > 0) this.agenda.noteDelay(at);
     out.lastArrival = at;
     return at;

@@ -5,6 +5,12 @@ const BUFFER_INITIAL = 256;
 const VIEWS_LENGTH_MAX = 128;
 const NO_BYTES = new Uint8Array(0);
 
+/** Bytes in flight that arrive together. */
+export interface Segment {
+  readonly arrival: Micros;
+  length: number;
+}
+
 /** One direction of a connection: the bytes that were sent and not yet read. Offsets count from the buffer's start. */
 export class Pipe {
   bytes: Uint8Array = NO_BYTES;
@@ -15,6 +21,8 @@ export class Pipe {
   tail = 0;
   /** No segment arrives before the one sent earlier. */
   lastArrival: Micros = 0;
+  /** The last segment while it is in flight, if later bytes may join it. */
+  joinable: Segment | undefined;
   /** The sender closed; a FIN follows the last byte. */
   finishing = false;
   finSent = false;
