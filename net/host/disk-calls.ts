@@ -15,6 +15,8 @@ const IN_USE_ATTEMPTS = 20;
 const IN_USE_PAUSE_MS = 50;
 /** A directory may have the files of years, and the log's writes must not queue behind a call for each. */
 const STATS_AT_ONCE = 256;
+/** Node throws if the length of one read or write needs more than 31 bits. */
+const CALL_BYTES_MAX = 2 ** 30;
 
 export function diskError(error: NodeJS.ErrnoException): DiskError {
   switch (error.code) {
@@ -41,7 +43,7 @@ export function writeAll(
   position: number,
   then: (error: Failure) => void,
 ): void {
-  fs.write(fd, bytes, from, to - from, position, (error, written) => {
+  fs.write(fd, bytes, from, Math.min(to - from, CALL_BYTES_MAX), position, (error, written) => {
     if (error) return then(error);
     if (from + written === to) return then(undefined);
     writeAll(fd, bytes, from + written, to, position + written, then);
@@ -57,7 +59,7 @@ export function readAll(
   then: (error: Failure, got: number) => void,
 ): void {
   if (from === bytes.length) return then(undefined, from);
-  fs.read(fd, bytes, from, bytes.length - from, offset + from, (error, got) => {
+  fs.read(fd, bytes, from, Math.min(bytes.length - from, CALL_BYTES_MAX), offset + from, (error, got) => {
     if (error) return then(error, from);
     if (got === 0) return then(undefined, from);
     readAll(fd, bytes, from + got, offset, then);

@@ -18,6 +18,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, DiskOp, DiskOutcome, FileEntry, FileName } from "../../core/actor.ts";
+import { READ_BYTES_MAX, readTooLong } from "../../core/read-limit.ts";
 import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
 import { DATA_ROOT } from "../../core/storage/disk/listing.ts";
@@ -215,8 +216,13 @@ export class Disk {
         if (openError !== undefined) return this.#failed(op, openError, finish);
         fs.fstat(file.fd, (statError, stat) => {
           if (statError) return this.#failed(op, statError, finish);
+          const size = Math.max(0, Math.min(length, stat.size - offset));
+          if (size > READ_BYTES_MAX) {
+            finish();
+            return this.#done(op, readTooLong(name, size));
+          }
           // Not a Buffer, whose `slice` does not copy, which the server's code does not expect.
-          const bytes = new Uint8Array(Math.max(0, Math.min(length, stat.size - offset)));
+          const bytes = new Uint8Array(size);
           readAll(file.fd, bytes, 0, offset, (error, got) => {
             if (error !== undefined) return this.#failed(op, error, finish);
             finish();

@@ -14,6 +14,7 @@
  * - Preallocation writes zeros, and reads are never short.
  */
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
+import { READ_BYTES_MAX, readTooLong } from "../../../core/read-limit.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import { describeConflict } from "../../../core/file-names.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
@@ -550,6 +551,8 @@ export class Disk implements Subject {
     const file = this.#opened(request.name);
     if (file === undefined) return failed("missing", request);
     if (request.verb === "readAt") {
+      const length = Math.min(request.length, file.size - request.offset);
+      if (length > READ_BYTES_MAX) return readTooLong(request.name, length);
       const bytes = file.read(request.offset, request.length);
       return { kind: "read", bytes, endOfFile: request.offset + bytes.length >= file.size };
     }

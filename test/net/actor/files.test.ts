@@ -280,3 +280,15 @@ test("a directory sync on a forked disk covers the changes from before the fork"
   world.run();
   expect(fork.disk.unsyncedNames()).toEqual([]);
 });
+
+test("a read that would return more than 2 GiB fails, and a shorter one of that file works", async () => {
+  const size = 2 ** 31 + 5;
+  const operations = [
+    ["reserve", "data/a", size],
+    ["readAt", "data/a", 0, Infinity],
+    ["readAt", "data/a", size - 2, Infinity],
+  ];
+  const [, whole, end] = await onBoth([operations]);
+  expect(whole).toMatchObject({ kind: "failed", error: "io", detail: expect.stringContaining("more than the 2 GiB") });
+  expect(end).toEqual({ kind: "read", bytes: new Uint8Array(2), endOfFile: true });
+});
