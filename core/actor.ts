@@ -122,8 +122,9 @@ export interface Context {
   /** Bytes accepted by `send` on `conn` and not yet handed to the network, this event's included. */
   queued(conn: ConnId): number;
   /**
-   * What was sent before still goes out; nothing is received any more. With `within`, the connection is reset after so
-   * long, and what has not left this machine by then is discarded.
+   * Nothing is received any more. What was sent before still goes out, on TCP for up to 60 seconds, unless the close
+   * comes before `onConnected`. With `within`, the connection is reset after so long instead, and what has not left this
+   * machine by then is discarded. `Infinity` sets no limit.
    */
   close(conn: ConnId, within?: Millis): void;
   /** Stops delivering bytes from `conn`, as backpressure. */
@@ -142,7 +143,7 @@ export interface Context {
   sync(file: FileName): DiskOp;
   /** Makes names durable: files created in, renamed within or removed from `directory` before the call. */
   syncDirectory(directory: DirectoryName): DiskOp;
-  /** Reads up to `length` bytes. */
+  /** Reads up to `length` bytes. Fails as `io` if that would return more than 2 GiB. */
   readAt(file: FileName, offset: number, length: number): DiskOp;
   /** Names in code-unit order. A missing directory is empty. */
   list(directory: DirectoryName): DiskOp;
@@ -160,7 +161,8 @@ export interface Context {
   /**
    * Stop the process: exit code 0 means it was asked to; others are ZooKeeper's (org.apache.zookeeper.server.ExitCode).
    * No further event is delivered. What was sent before still goes out if the code is 0, but bytes that
-   * {@link queued} still counts may be dropped.
+   * {@link queued} still counts may be dropped. On TCP, so may those that the peer has not read within 2 seconds, or
+   * by the time of a requested stop.
    */
   halt(code: number, reason: string): void;
   /** Receives log lines and protocol events. */

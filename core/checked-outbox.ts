@@ -1,4 +1,4 @@
-import type { Address, ConnId, DirectoryName, DiskOp, FileName } from "./actor.ts";
+import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "./actor.ts";
 import { checkName } from "./file-names.ts";
 import type { NameKind } from "./file-names.ts";
 import { Outbox } from "./outbox.ts";
@@ -14,6 +14,13 @@ export class CheckedOutbox extends Outbox {
     checkBytes("send", bytes);
     checkBounds("send", start, end);
     super.send(conn, bytes, start, end);
+  }
+  /** A limit that has passed, as in `end - cx.now`, is 0. */
+  override close(conn: ConnId, within?: Millis): void {
+    if (within === undefined || within === null) return super.close(conn);
+    const limit = Math.max(0, within);
+    if (Number.isNaN(limit)) throw new RangeError(`The limit of close must be a time or Infinity, not ${within}.`);
+    super.close(conn, limit);
   }
   override append(file: FileName, bytes: Uint8Array, start?: number, end?: number): void {
     this.check("file", file);

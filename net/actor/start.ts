@@ -48,7 +48,12 @@ export async function startActor(actor: Actor, options: ActorOptions = {}): Prom
   let phase: Phase = { kind: "running" };
   const host: NetHost = new NetHost(
     guarded(actor, (error) => void end({ kind: "threw", error })),
-    { facts, openDisk: files?.openDisk, outbox: files === undefined ? DisklessOutbox : CheckedOutbox },
+    {
+      facts,
+      linger: "untilPeerCloses",
+      openDisk: files?.openDisk,
+      outbox: files === undefined ? DisklessOutbox : CheckedOutbox,
+    },
   );
   const ended = host.halted.then((halt) => {
     if (files !== undefined) releaseDirectory(files.claim);
@@ -56,6 +61,7 @@ export async function startActor(actor: Actor, options: ActorOptions = {}): Prom
   });
 
   function end(last: Phase): Promise<Halt> {
+    host.hurry();
     if (host.stopped) return ended;
     phase = last;
     void host.kill();
@@ -64,6 +70,7 @@ export async function startActor(actor: Actor, options: ActorOptions = {}): Prom
   function stop(): Promise<Halt> {
     if (phase.kind !== "running") return ended;
     phase = { kind: "stopping" };
+    host.hurry();
     host.requestStop();
     return ended;
   }

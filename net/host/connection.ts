@@ -12,6 +12,7 @@ import type { BufferPool } from "../../core/base/buffer-pool.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
 import { BareSocket, writeNow } from "./bare-socket.ts";
 import type { BareReader, Descriptor } from "./bare-socket.ts";
+import { callAfter } from "./timer.ts";
 
 /** A link's callbacks to its host. They run from the event loop only, never within a call into the link. */
 export interface LinkEvents {
@@ -22,8 +23,16 @@ export interface LinkEvents {
   closed(conn: ConnId, cause: CloseCause, detail?: string): void;
 }
 
+/**
+ * How long a closed link keeps its socket. `brief`: for {@link LINGER_MS} at most, once the kernel has all bytes.
+ * `untilPeerCloses`: for up to {@link FLUSH_MS}, because the kernel answers a peer that writes to a closed socket with a
+ * reset, and drops the bytes that it has not yet sent.
+ */
+export type Linger = "brief" | "untilPeerCloses";
+
 /** What all links of a host share. */
 export interface LinkHost {
+  linger: Linger;
   readonly events: LinkEvents;
   readonly pool: BufferPool;
   /** The actor may use its bytes only during one call. Not a Buffer, whose `slice` does not copy. */
@@ -59,6 +68,7 @@ export class Link implements BareReader {
   /** In the list of links to flush at the end of this turn. */
   dirty = false;
   readonly #host: LinkHost;
+  readonly #isDialled: boolean;
   #socket: Socket | BareSocket;
   /** Set if writes may bypass the stream. */
   #descriptor: Descriptor | undefined;
@@ -82,15 +92,18 @@ export class Link implements BareReader {
   #pendingClose: (() => void) | undefined;
   #ended = false;
   #linger: NodeJS.Timeout | undefined;
-  /** The connection was closed with a time limit, which the timer {@link #linger} enforces. */
-  #hasCloseTimeout = false;
+  /** Set if the connection was closed with a time limit. */
+  #cancelReset: (() => void) | undefined;
+  /** Set while the link waits for its peer to close. It is `overdue` once a brief linger would have ended. */
+  #wait: { phase: "within" | "overdue"; readonly cancel: () => void } | undefined;
 
   /** A `Socket` must pass its bytes to {@link received}. */
   constructor(conn: ConnId, socket: Socket | BareSocket, origin: LinkOrigin, host: LinkHost) {
     this.conn = conn;
     this.isToServer = origin !== "client";
     this.#socket = socket;
-    this.#connecting = origin === "dialled";
+    this.#isDialled = origin === "dialled";
+    this.#connecting = this.#isDialled;
     this.#host = host;
     if (socket instanceof BareSocket) {
       this.#descriptor = socket.descriptor;
@@ -132,6 +145,7 @@ export class Link implements BareReader {
     this.#connecting = false;
     this.#descriptor = descriptor;
     if (this.#over) return;
+    if (this.#paused) this.#stopReading();
     this.#host.events.connected(this.conn);
     if (this.#used > 0) this.flush();
   }
@@ -205,11 +219,17 @@ export class Link implements BareReader {
   pause(): void {
     if (this.#paused || this.#over) return;
     this.#paused = true;
+    if (!this.#connecting) this.#stopReading();
+  }
+  #stopReading(): void {
+    // A socket that has not begun to read does so a tick after `resume`, even if `pause` came between.
+    if (this.#isDialled) this.stream().read(0);
     this.stream().pause();
   }
   resume(): void {
     if (!this.#paused || this.#over) return;
     this.#paused = false;
+    if (this.#connecting) return;
     // Bytes may be waiting, so a close in this turn must linger.
     this.#lastReadTurn = this.#host.turn;
     this.stream().resume();
@@ -220,13 +240,43 @@ export class Link implements BareReader {
   close(within?: Millis): void {
     if (this.#over) return;
     this.#finish("local");
-    if (this.#connecting || !this.#hasSent) return this.#closeSocket();
-    if (within !== undefined) {
-      this.#hasCloseTimeout = true;
-      // The immediate lets a shutdown that began in this turn complete.
-      this.#linger = setTimeout(() => setImmediate(reset, this.stream()), within);
-    }
+    if (this.#connecting) return this.#closeSocket();
+    if (this.#host.linger === "untilPeerCloses") this.#awaitPeer(within ?? FLUSH_MS);
+    if (!this.#hasSent) return this.#release();
+    // The immediate lets a shutdown that began in this turn complete.
+    if (within !== undefined) this.#cancelReset = callAfter(within, () => setImmediate(reset, this.stream()));
     this.#endAfterFlush();
+  }
+
+  /** From now on, the socket closes when a brief linger would have ended. */
+  stopAwaitingPeer(): void {
+    const wait = this.#wait;
+    this.#wait = undefined;
+    wait?.cancel();
+    if (wait?.phase === "overdue") this.#closeSocket();
+  }
+
+  #awaitPeer(limit: Millis): void {
+    this.#wait = { phase: "within", cancel: callAfter(limit, () => this.#giveUp()) };
+    if (!this.#paused) return;
+    // The peer may not read until its own bytes are taken.
+    this.#paused = false;
+    this.#lastReadTurn = this.#host.turn;
+    this.stream().resume();
+  }
+
+  /** A reset tells the peer that the stream is incomplete. */
+  #giveUp(): void {
+    if (this.#cancelReset !== undefined) return;
+    if (this.queued > 0) reset(this.stream());
+    else this.#closeSocket();
+  }
+
+  /** A brief linger ends here. */
+  #release(): void {
+    if (this.#wait === undefined) return this.#closeSocket();
+    this.#wait.phase = "overdue";
+    if (!this.#ended && this.queued === 0) this.#halfClose();
   }
 
   /** Drops everything at once, without callbacks. */
@@ -247,6 +297,8 @@ export class Link implements BareReader {
     this.#finish(this.#connecting ? "unreachable" : "peer");
     this.#reportClosed();
     clearTimeout(this.#linger);
+    this.#cancelReset?.();
+    this.#wait?.cancel();
     this.#drop();
     this.#host.gone(this);
   }
@@ -264,29 +316,34 @@ export class Link implements BareReader {
   #endAfterFlush(): void {
     this.flush();
     if (this.#ended) return;
-    if (this.queued > 0) return this.#destroyAfter(FLUSH_MS);
+    if (this.queued > 0) return this.#releaseAfter(FLUSH_MS);
     const isQuiet = this.#lastReadTurn !== this.#host.turn && !this.#paused && !("encrypted" in this.#socket);
     // With a time limit, keep the socket: after a plain close the kernel keeps sending, and a reset is no longer
     // possible.
-    if (isQuiet && !this.#hasCloseTimeout) return this.#closeSocket();
+    if (isQuiet && this.#cancelReset === undefined) return this.#release();
+    this.#halfClose();
+    this.#releaseAfter(LINGER_MS);
+  }
+
+  #halfClose(): void {
     this.#ended = true;
     setImmediate(() => this.#reportClosed());
     // What still comes in is read and dropped.
     this.#paused = false;
     this.stream().end().resume();
-    this.#destroyAfter(LINGER_MS);
   }
 
-  #destroyAfter(delay: number): void {
-    if (this.#hasCloseTimeout) return;
+  #releaseAfter(delay: number): void {
+    if (this.#cancelReset !== undefined) return;
     clearTimeout(this.#linger);
-    this.#linger = setTimeout(() => this.#closeSocket(), delay);
+    this.#linger = setTimeout(() => this.#release(), delay);
   }
 
   /** A client that has half-closed still gets the bytes sent before, but sends no more requests. */
   #peerFinished(): void {
     this.#isEndHeld = this.#paused && !this.#over;
     if (this.#isEndHeld) return;
+    if (!this.#over && this.#host.linger === "untilPeerCloses") this.#awaitPeer(FLUSH_MS);
     this.#finish("peer");
     this.#endAfterFlush();
   }

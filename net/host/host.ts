@@ -15,6 +15,7 @@ import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { BareSockets } from "./bare-socket.ts";
+import type { Linger } from "./connection.ts";
 import type { Disk, OpenDisk } from "./disk.ts";
 import { Effects } from "./effects.ts";
 import { Tcp } from "./tcp.ts";
@@ -31,6 +32,8 @@ export interface NetHostOptions {
   readonly facts?: Facts | undefined;
   /** A subclass that checks what the actor requests. */
   readonly outbox?: typeof Outbox | undefined;
+  /** Default: `brief`. */
+  readonly linger?: Linger | undefined;
   /** False for an actor that never reads `wall`, which is then 0. That saves a clock reading per event. */
   readonly wallClock?: boolean | undefined;
 }
@@ -85,6 +88,7 @@ export class NetHost {
   #hasAccepted = false;
   #extraPolls = 0;
   #wasSliceLong = false;
+  #isHurried = false;
   /** Callbacks that were passed to {@link run} during an event. */
   #later: ((cx: Context) => void)[] = [];
 
@@ -95,6 +99,7 @@ export class NetHost {
     this.#outbox = new (options.outbox ?? Outbox)(this.#facts, (conn) => this.#tcp.queued(conn));
     const pool = (this.#outbox.pool = new BufferPool());
     this.#tcp = new Tcp(this.#tcpEvents(), () => this.#outbox.nextConn(), pool, options.dialling, options.bareSockets);
+    this.#tcp.setLinger(options.linger ?? "brief");
     this.#disk = options.openDisk?.(
       (op, outcome) => this.#diskDone(op, outcome),
       () => this.#wantTurn(),
@@ -155,6 +160,12 @@ export class NetHost {
   /** Asks the actor to stop; see {@link halted}. */
   requestStop(): void {
     this.run((cx) => this.#actor.onStopRequested(cx));
+  }
+
+  /** Once the actor has halted, its connections linger only briefly. */
+  hurry(): void {
+    this.#isHurried = true;
+    if (this.#state === "halted") this.#tcp.setLinger("brief");
   }
 
   /**
@@ -314,6 +325,7 @@ export class NetHost {
   }
 
   #finishSending(finished: () => void): void {
+    if (this.#isHurried) this.#tcp.setLinger("brief");
     const timer = setTimeout(() => this.#tcp.destroy(), FINISH_MS);
     this.#tcp.finish(() => {
       clearTimeout(timer);

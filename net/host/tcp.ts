@@ -14,7 +14,7 @@ import { bindAddress, hostToListenOn } from "./bind-address.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
 import { Link, detailOf, readInto } from "./connection.ts";
-import type { LinkEvents, LinkHost, LinkOrigin } from "./connection.ts";
+import type { Linger, LinkEvents, LinkHost, LinkOrigin } from "./connection.ts";
 
 export interface Listener {
   readonly port: Port;
@@ -119,7 +119,7 @@ export class Tcp {
       this.#lingering.delete(link);
       if (this.#lingering.size === 0) this.#onQuiet?.();
     };
-    this.#linkHost = { events, pool, readBuffer: new Uint8Array(READ_BUFFER), turn: 0, gone };
+    this.#linkHost = { linger: "brief", events, pool, readBuffer: new Uint8Array(READ_BUFFER), turn: 0, gone };
     const warn = events.log.bind(events, "warn");
     this.#bareSockets = Bare && new Bare(this.#linkHost.readBuffer, warn);
     this.#dialling = dialling;
@@ -235,6 +235,12 @@ export class Tcp {
   }
   resume(conn: ConnId): void {
     this.#links.get(conn)?.resume();
+  }
+
+  /** `brief` also applies to the links that are closed already. */
+  setLinger(linger: Linger): void {
+    this.#linkHost.linger = linger;
+    if (linger === "brief") for (const link of this.#links.values()) link.stopAwaitingPeer();
   }
 
   /** Ends a turn: writes what was sent in it. */

@@ -4,6 +4,16 @@ import type { Millis } from "../../core/actor.ts";
 /** The longest that setTimeout can wait. */
 const TIMEOUT_MAX = 0x7fff_ffff;
 
+/** Like `setTimeout`, which takes a delay above its maximum for 1 ms. Returns the function that cancels the call. */
+export function callAfter(delay: Millis, call: () => void): () => void {
+  let timer: NodeJS.Timeout;
+  function wait(left: Millis): void {
+    timer = left > TIMEOUT_MAX ? setTimeout(wait, TIMEOUT_MAX, left - TIMEOUT_MAX) : setTimeout(call, left);
+  }
+  wait(delay);
+  return () => clearTimeout(timer);
+}
+
 export class Wake {
   readonly #now: () => Millis;
   readonly #due: () => void;
