@@ -46,6 +46,7 @@ export const TOPICS = {
   undoLogin: { page: "docs/runbooks/undo.md", section: "Log in" },
   undoSet: { page: "docs/runbooks/undo.md", section: "Go back to an earlier state" },
   emptyPod: { page: "docs/runbooks/kubernetes.md", section: "Empty a member" },
+  lateMount: { page: "docs/runbooks/lost-quorum.md", section: "If a disk was mounted under a running member" },
   unmountedDisk: { page: "docs/runbooks/lost-quorum.md", section: "If a disk is not mounted" },
   lostPods: { page: "docs/runbooks/kubernetes.md", section: "Recover from a lost quorum" },
   restorePods: { page: "docs/runbooks/kubernetes.md", section: "Restore a backup" },

@@ -11,7 +11,7 @@ import type { DirectoryName, Inspection } from "../../core/actor.ts";
 import { cite } from "../../core/base/manual.ts";
 import { fileIn, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../core/storage/disk/files.ts";
 import { isRecorded } from "../../core/storage/lost-files/ledger.ts";
-import { unlessGone } from "./disk-calls.ts";
+import { closeFile, unlessGone } from "./disk-calls.ts";
 
 export const DIRECTORIES: readonly DirectoryName[] = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY];
 
@@ -20,19 +20,32 @@ type State = Inspection["directories"][number]["state"] | "own";
 interface Known {
   readonly path: string;
   stat: fs.BigIntStats;
+  /** An overlay file system numbers a directory anew when it leaves the cache, which an open one does not. */
+  descriptor: number | undefined;
 }
 
 export class OwnDirectories {
-  /** While it is true, the disk calls {@link refusal} before it uses a name. */
-  isGuarded = true;
+  #isGuarded = true;
   readonly #known = new Map<DirectoryName, Known>();
 
   /** Throws if a directory is missing. */
   constructor(pathOf: (directory: DirectoryName) => string) {
     for (const directory of DIRECTORIES) {
       const at = pathOf(directory);
-      this.#known.set(directory, { path: at, stat: fs.statSync(at, { bigint: true }) });
+      this.#known.set(directory, { path: at, stat: fs.statSync(at, { bigint: true }), descriptor: undefined });
     }
+    for (const known of this.#known.values()) hold(known);
+  }
+
+  /** While it is true, the disk calls {@link refusal} before it uses a name. */
+  get isGuarded(): boolean {
+    return this.#isGuarded;
+  }
+
+  /** Call it when the server serves or has halted. */
+  endGuard(): void {
+    this.#isGuarded = false;
+    for (const known of this.#known.values()) release(known);
   }
 
   /**
@@ -55,16 +68,35 @@ export class OwnDirectories {
     // A directory that is gone would be made on the device of its nearest parent.
     if (stat?.dev !== known.stat.dev) return "remounted";
     if (at !== known.path || !stat.isDirectory()) return "removed";
-    if (this.isGuarded && !isSame(known.stat, stat) && (await hasOtherFiles(directory, known, stat))) return "replaced";
+    if (this.#isGuarded && !isSame(known.stat, stat)) {
+      if (await hasOtherFiles(directory, known, stat)) return "replaced";
+      if (this.#isGuarded) hold(known);
+    }
     known.stat = stat;
     return "own";
   }
 }
 
+/** Only on Linux: on Windows an open directory cannot be moved. */
+function hold(known: Known): void {
+  release(known);
+  if (process.platform !== "linux") return;
+  try {
+    known.descriptor = fs.openSync(known.path, "r");
+  } catch {
+    // The server's own calls report the cause.
+  }
+}
+
+function release(known: Known): void {
+  if (known.descriptor !== undefined) closeFile(known.descriptor);
+  known.descriptor = undefined;
+}
+
 function notOwn(directory: string): NodeJS.ErrnoException {
   const message =
     `${directory} is not the directory that this server started with, as when a disk is mounted late. ` +
-    `The server writes nothing there. Follow ${cite("unmountedDisk")}`;
+    `The server writes nothing there. It may have data under the mount point, so before you start it again, follow ${cite("lateMount")}`;
   return Object.assign(new Error(message), { code: "ENOENT" });
 }
 

@@ -112,7 +112,7 @@ export class Instance {
       onRecovered = () => {
         boot.set();
         inventory.onRecovered();
-        if (server.ensemble === undefined) inventory.directories.isGuarded = false;
+        if (server.ensemble === undefined) inventory.directories.endGuard();
         resolve();
       };
     });
@@ -148,13 +148,14 @@ export class Instance {
         role(role, epoch) {
           moving.setLeading(role === "leading");
           // A role has an epoch once it serves.
-          if (epoch > 0 && role !== "readonly") inventory.directories.isGuarded = false;
+          if (epoch > 0 && role !== "readonly") inventory.directories.endGuard();
         },
       }),
     }));
     const moving: MovingPorts = new MovingPorts(host, config, listeners, facts);
     addresses?.start();
     void host.halted.then(() => addresses?.stop());
+    void host.halted.then(() => inventory.directories.endGuard());
     const isQuorumPortShared = await startsWithSharedPort(config);
     try {
       await bindAndStart(host, config, listeners, isQuorumPortShared, facts);

@@ -49,7 +49,7 @@ posix.each([
   await lagging.start();
   for (const site of others) await logs(site, "may have had one");
   const halts = await Promise.all(others.map(({ server }) => server.halted));
-  for (const { reason } of halts) expect(reason).toMatch(/writes nothing there.*If a disk is not mounted/);
+  for (const { reason } of halts) expect(reason).toMatch(/writes nothing there.*If a disk was mounted under/);
   expect(others.map(contentsOf)).toEqual(before);
   await Promise.all(others.map((site) => site.start()));
   expect(await countWrites([lagging, ...others])).toBe(50);

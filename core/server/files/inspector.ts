@@ -68,9 +68,9 @@ export class Inspector {
     });
     const member = this.#server.waitingMember?.();
     const mount = member && harmlessMount(outcome, member, lost);
-    // The member needs none of its files, and the disk's files are no backup.
     if (mount !== undefined) return { ...outcome, ...found, mount };
-    this.#lookForRestore(io.cx, others, found);
+    // The files of a disk that has appeared are no backup, and must not be moved away.
+    if (outcome.directories.every(({ state }) => state === "removed")) this.#lookForRestore(io.cx, others, found);
     if (!found.isRoutine) for (const change of [...found.losses, ...found.conflicts]) this.report(io.cx, change);
     return { ...outcome, ...found, mount };
   }

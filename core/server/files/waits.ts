@@ -75,13 +75,14 @@ export function waitForStorage(storage: Writability, isMember: boolean): Waiting
 }
 
 function waitForRestart({ mount, detail }: Obstacle): Waiting {
-  const [name, kind, seen] =
-    mount === "logs"
-      ? ["logsAppeared" as const, WAITS.logsAppeared.kind, `${WAITS.logsAppeared.says} this server's directories`]
-      : ["foreignFiles" as const, FILE_WAITS.foreignFiles.kind, `this server ${FILE_WAITS.foreignFiles.says}`];
-  const reason =
-    `${seen}: ${printable(detail)}. This server has stored no data under the mount point. ` +
-    "Once all its disks are mounted, stop this server, and start it with the command";
+  const name = mount === "logs" ? "logsAppeared" : "foreignFiles";
+  const { kind, says } = name === "logsAppeared" ? WAITS[name] : FILE_WAITS[name];
+  const seen =
+    name === "logsAppeared"
+      ? `${says} this server's directories since it started without them`
+      : `this server ${says}: ${printable(detail)}`;
+  const advice = "Once all its disks are mounted, stop this server, and start it with the command";
+  const reason = `${seen}. It has stored no data under the mount point. ${advice}`;
   return { name, kind, reason, command: "vivarium serve zoo.cfg" };
 }
 

@@ -4,7 +4,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import type { DamageError } from "../disk/damage.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { anyError } from "../disk/disk-runner.ts";
-import { LOG_DIRECTORY, logsIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
+import { baseNameOf, LOG_DIRECTORY, logFileName, logsIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
 import type { Mark } from "../member/history-marks.ts";
 import { makeMarks, markName, marksIn, UnmetMarks } from "../member/history-marks.ts";
 import type { HistoryFiles } from "../disk/listing.ts";
@@ -57,11 +57,19 @@ export function* markLogs(io: DiskIo, { logs }: HistoryFiles): DiskJob {
 
 /**
  * For an interrupted SNAP that sets the old logs aside, at `time`. If they stayed, a start would replay them on another
- * history. The marks are removed after the last log is moved.
+ * history. The marks are removed after the last log, `newest`, is moved. An earlier log in the `set-aside` directory proves
+ * nothing, because that directory is on another volume if `version-2` itself is the mount point.
  */
-export function* lacksLogsToSetAside(io: DiskIo, { logs, snapshots }: HistoryFiles, time: Millis): DiskJob<boolean> {
+export function* lacksLogsToSetAside(
+  io: DiskIo,
+  { logs, snapshots }: HistoryFiles,
+  time: Millis,
+  newest: Zxid | undefined,
+): DiskJob<boolean> {
   if (logs.length > 0 || !showsLog(yield* listMarks(io), snapshots[0]?.zxid ?? 0)) return false;
-  return logsIn(entriesOf(yield* io.must(io.cx.list(asideDirectory("log", time))))).length === 0;
+  const moved = entriesOf(yield* io.must(io.cx.list(asideDirectory("log", time))));
+  if (newest === undefined) return logsIn(moved).length === 0;
+  return !moved.some(({ name }) => name === baseNameOf(logFileName(newest)));
 }
 
 function* listMarks(io: DiskIo): DiskJob<Mark[]> {

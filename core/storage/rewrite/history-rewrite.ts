@@ -38,7 +38,13 @@ import { keepTail, needsSnapshot, NEXT_TAIL, prepareTail, readNextTail } from ".
 import { Lineage } from "../member/lineage-file.ts";
 import type { HistoryFiles } from "../disk/listing.ts";
 import { entriesOf, listHistory, namesOf } from "../disk/listing.ts";
-import { checkNoteIsCurrent, NEWEST_REPLACED, newestLast, recordNewestReplaced } from "./outdated-note.ts";
+import {
+  checkNoteIsCurrent,
+  NEWEST_REPLACED,
+  newestLast,
+  readOldFiles,
+  recordNewestReplaced,
+} from "./outdated-note.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "../disk/small-file.ts";
@@ -196,8 +202,7 @@ function* finishReplacing(
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   }
   // Until the logs have moved, only the marks tell a missing log volume from a member that had no log.
-  if (how === "aside")
-    for (const logs of newestLast((yield* listHistory(io)).logs, snapshotZxidOf(snapshot))) yield* keep(logs);
+  if (how === "aside") for (const logs of newestLast((yield* listHistory(io)).logs)) yield* keep(logs);
   yield* removeMarks(io);
   const old = yield* allBut(io, snapshot);
   if (how === "aside") {
@@ -260,13 +265,16 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig, listed?: Histor
     throw new StorageError("it cannot be understood");
   const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
   const files = listed ?? (yield* listHistory(io));
+  const old = yield* readOldFiles(io, text ?? "");
   // Without its snapshot, a `keep` or a `restore` takes no file out of the history.
   if (keeps || kind === "truncate" || files.snapshots.some(({ file }) => file === snapshot))
-    yield* checkNoteIsCurrent(io, text ?? "", files);
+    yield* checkNoteIsCurrent(io, text ?? "", files, old);
   if (config.description.hasTwoDirectories?.() === true && when !== undefined) {
     const lacksLogs =
       zxid === undefined
-        ? kind === "aside" && repair === undefined && (yield* lacksLogsToSetAside(io, files, Number(when)))
+        ? kind === "aside" &&
+          repair === undefined &&
+          (yield* lacksLogsToSetAside(io, files, Number(when), old.newestLog))
         : yield* lacksLogsToTruncate(io, files, zxid, Number(when));
     if (lacksLogs) throw new StorageError(`there is no transaction log. First ${CHECK_MOUNTS}`);
   }

@@ -34,38 +34,39 @@ export function recordNewestReplaced(io: DiskIo, note: string, files: HistoryFil
   return writeSmallFile(io, NEWEST_REPLACED, `${note}\n${newest.toString(16)}\n${log.toString(16)}`);
 }
 
-/** The groups in which a change takes out `logs`, each of them durably. `end` is where the new history ends. */
-export function newestLast(logs: readonly LogFile[], end: number): FileName[][] {
+/** The groups in which a change takes out `logs`, each of them durably. The order of those up to `end` does not matter. */
+export function newestLast(logs: readonly LogFile[], end: number = 0): FileName[][] {
   const names = logs.toSorted((a, b) => a.zxid - b.zxid).map(({ file }) => file);
   return logs.filter(({ zxid }) => zxid > end).length < 2 ? [names] : [names.slice(0, -1), names.slice(-1)];
 }
 
-/** Throws if one of `files` was written after `note`. */
-export function* checkNoteIsCurrent(io: DiskIo, note: string, files: HistoryFiles): DiskJob {
-  const newest = newestOf(files);
+/** What was recorded of the files from before a note. */
+export interface OldFiles {
+  readonly newest: number;
+  /** The name of the newest log, or 0 if there was none. Undefined if the note is of an earlier release. */
+  readonly newestLog: Zxid | undefined;
+}
+
+export function* readOldFiles(io: DiskIo, note: string): DiskJob<OldFiles> {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, NEWEST_REPLACED)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
-  const [recordedNote, recorded = "", oldLog] = text?.split("\n") ?? [];
-  const isCurrent =
-    recordedNote === note
-      ? newest <= Number.parseInt(recorded, 16) && !(yield* isLaterLog(io, note, files.logs.at(-1), oldLog))
-      : newest <= impliedBy(note);
-  if (isCurrent) return;
+  const [recordedNote, newest = "", newestLog = ""] = text?.split("\n") ?? [];
+  if (recordedNote !== note) return { newest: impliedBy(note), newestLog: undefined };
+  return { newest: Number.parseInt(newest, 16), newestLog: parseZxidHex(newestLog) };
+}
+
+/** Throws if one of `files` was written after `note`. */
+export function* checkNoteIsCurrent(io: DiskIo, note: string, files: HistoryFiles, old: OldFiles): DiskJob {
+  if (newestOf(files) <= old.newest && !(yield* isLaterLog(io, note, files.logs.at(-1), old.newestLog))) return;
   throw new StorageError(
     "there are files from after it began, so another server, such as Apache's, may have acknowledged writes here",
   );
 }
 
-/** Whether the `newest` log is not of the old history. `oldLog` is the record's third line, which 0.10.0 does not write. */
-function* isLaterLog(
-  io: DiskIo,
-  note: string,
-  newest: LogFile | undefined,
-  oldLog: string | undefined,
-): DiskJob<boolean> {
+/** Whether the `newest` log is not of the old history, whose newest log was `old`. */
+function* isLaterLog(io: DiskIo, note: string, newest: LogFile | undefined, old: Zxid | undefined): DiskJob<boolean> {
   const [kind, subject = "", time] = note.split(" ");
   const end = kind === "truncate" ? (parseZxidHex(subject) ?? 0) : snapshotZxidIn(note);
-  const old = parseZxidHex(oldLog ?? "");
   if (old === undefined || newest === undefined || newest.zxid <= Math.min(old, end)) return false;
   if (newest.zxid !== old) return true;
   if (kind === "truncate")

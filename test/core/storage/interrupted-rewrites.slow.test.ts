@@ -81,6 +81,12 @@ function writeAsApache(before: Files, epoch: "same" | "next") {
   return { files: new Map([...before, ...logs]), written: nodesOf(found.tree).slice(-2) };
 }
 
+/** If `version-2` itself is the mount point, that state is a limit: see docs/internals/damage.md. */
+function isNewestLogDoubled(files: Files): boolean {
+  const newest = [...files.keys()].findLast((name) => name.startsWith("log/version-2/log."))?.slice("log".length);
+  return [...files.keys()].some((name) => name.startsWith("log/set-aside.") && name.endsWith(newest));
+}
+
 test.each(Object.entries(REWRITES))("%s: no crash and no later use of the files gives another tree", (_, rewrite) => {
   const states = crashStates(rewrite);
   const [before, after] = [start(rewrite.before).tree, start(states.at(-1).files).tree];
@@ -93,7 +99,7 @@ test.each(Object.entries(REWRITES))("%s: no crash and no later use of the files 
     };
     const undisturbed = start(files).tree;
     check("a start", undisturbed, after, isDone ? after : before);
-    for (const volume of ["data", "log"]) {
+    for (const volume of ["data", "log", ...(isNewestLogDoubled(files) ? [] : ["log/version-2"])]) {
       const first = startWithout(volume, files);
       check(`a start without ${volume}`, first.tree, undisturbed, REFUSED);
       check(`starts without and with ${volume}`, start(first.files).tree, undisturbed, ...withOldLogs);
