@@ -1,5 +1,5 @@
 /**
- * `vivarium/core`: the servers as actors without I/O, for writing a host of your own.
+ * `vivarium/core`: the servers as actors without I/O, for writing a host of your own, and the interface of any actor.
  *
  * ```ts
  * setHashKey(crypto.getRandomValues(new Uint8Array(8))); // once, so that no client can choose colliding paths
@@ -14,11 +14,9 @@
  * docs/simulator/actors.md has the contract that a host must keep.
  */
 export type {
-  Actor,
   Address,
   CloseCause,
   ConnId,
-  Context,
   DirectoryName,
   DiskError,
   DiskOp,
@@ -30,6 +28,8 @@ export type {
   Port,
 } from "./actor.ts";
 export { NO_FACTS } from "./actor.ts";
+export type { Actor, Context } from "./own-actor.ts";
+export { idle } from "./own-actor.ts";
 export { setHashKey } from "./base/keyed-hash.ts";
 export type { EffectSink } from "./outbox.ts";
 export { Outbox, QUEUED_HIGH_WATER } from "./outbox.ts";

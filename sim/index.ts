@@ -54,7 +54,7 @@ export type { Shrunk } from "./shrink/shrink.ts";
 export type { ShrinkOptions } from "./shrink/search.ts";
 export { address } from "./world/world.ts";
 export { Simulator } from "./faults/simulator.ts";
-export type { HostOptions, RunLimits } from "./world/world.ts";
+export type { HostOptions, HostOptionsInput, RunLimits } from "./world/world.ts";
 export type { SimulatorOptions } from "./faults/simulator.ts";
 export { formatTimeline } from "./timeline/timeline.ts";
 export type { Timeline, TimelineOptions } from "./timeline/timeline.ts";

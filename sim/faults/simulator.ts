@@ -47,10 +47,9 @@ const ROLE_RETRY: Millis = 5;
  * An error in a handler ends that process, and is passed to `onExit`. Without `onExit`, it is printed as a warning.
  *
  * ```js
+ * import { idle } from "vivarium/core";
  * import { Simulator } from "vivarium/sim";
  *
- * const events = ["Started", "Accepted", "Connected", "Received", "Drained", "Closed", "DiskDone", "StopRequested"];
- * const idle = Object.fromEntries(events.map((event) => [`on${event}`, () => {}]));
  * function boot() {
  *   let renewAt = Infinity;
  *   const renew = ({ now }) => {

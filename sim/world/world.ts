@@ -1,5 +1,6 @@
 /** Runs actors (processes as state machines) on simulated hosts, in virtual time. `Simulator` adds faults. */
-import type { Actor, Address, Millis } from "../../core/actor.ts";
+import type { Address, Millis } from "../../core/actor.ts";
+import type { Actor } from "../../core/own-actor.ts";
 import { Agenda } from "./kernel/agenda.ts";
 import { Clock, STEADY_CLOCK } from "./host/clock.ts";
 import type { ClockProfile } from "./host/clock.ts";
@@ -55,6 +56,12 @@ export interface HostOptions {
   readonly oneVolume?: boolean;
   /** The delay before a call or an overdue deadline runs, in microseconds. Default: 1 to 40. */
   readonly turn?: Range;
+}
+
+/** {@link HostOptions} to pass in, whose addresses may be plain strings. */
+export interface HostOptionsInput extends Omit<HostOptions, "listens"> {
+  /** The addresses that it accepts connections on, as `host:port`, and the kind of each port. */
+  readonly listens?: readonly { readonly address: string; readonly port: Listening["port"] }[];
 }
 
 /** When `run` stops. The first limit reached applies. */
@@ -136,7 +143,7 @@ export class World implements Subject {
   }
 
   /** Adds a host; call its `start` to boot it. Throws if the name is taken. */
-  addHost(options: HostOptions): SimHost {
+  addHost(options: HostOptionsInput): SimHost {
     warnOfUnknownOptions("addHost", options, {
       name: true,
       boot: true,
@@ -156,7 +163,7 @@ export class World implements Subject {
       clock: new Clock(clock),
       timerSlack: clock.timerSlack,
       turn: options.turn ?? DEFAULT_TURN,
-      listens: options.listens ?? [],
+      listens: (options.listens ?? []) as readonly Listening[],
       boot: options.boot,
       observers: this.#observers,
       disk: (user) =>

@@ -1,4 +1,5 @@
-import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Port } from "../../../core/actor.ts";
+import type { Address, CloseCause, ConnId, DiskOp, DiskOutcome, Port } from "../../../core/actor.ts";
+import type { Actor, Context } from "../../../core/own-actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import { BufferPool } from "../../../core/base/buffer-pool.ts";
 import { warnOnce } from "../../../core/base/warnings.ts";
