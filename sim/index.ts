@@ -6,7 +6,7 @@
  *
  * const leaderCrash = scenario({
  *   clients: [{ steps: [{ at: 300, op: "create", path: "/a" }] }],
- *   faults: [{ when: { at: 301 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } }],
+ *   faults: [{ when: { at: 301 }, fault: { kind: "crash", host: "server3", down: 500 } }],
  * });
  * runScenario(leaderCrash).violation; // undefined: all invariants held
  * console.log(formatTimeline(timelineOf(leaderCrash))); // the timeline
@@ -15,7 +15,7 @@
  * A {@link Scenario} is a run as data. {@link drawScenario} generates one from a seed, and {@link shrink} minimizes a
  * failing one. {@link Simulator} is the layer below, for actors of your own. See docs/simulator/replay.md.
  */
-export { drawScenario, runScenario, scenario, shrink, timelineOf } from "./api/functions.ts";
+export { drawScenario, formatFault, runScenario, scenario, shrink, timelineOf } from "./api/functions.ts";
 export { STEADY_CLOCK, WALL_ORIGIN } from "./world/host/clock.ts";
 export type { ClockProfile } from "./world/host/clock.ts";
 export { PacketLog } from "./wire/packet-log.ts";
@@ -32,8 +32,9 @@ export type { EnsembleOptions } from "./ensemble/ensemble.ts";
 export type { Micros } from "./base/time.ts";
 export type { FactListener, Observer } from "./faults/fact-listener.ts";
 export type { FactName } from "./faults/when.ts";
-export { FAULT_KINDS, formatFault } from "./faults/table.ts";
+export { FAULT_KINDS } from "./faults/table.ts";
 export type { Fault, ScheduledFault } from "./faults/table.ts";
+export type { FaultInput, ScheduledFaultInput } from "./faults/input.ts";
 export type { When } from "./faults/when.ts";
 export type { DrawOptions } from "./explore/draw-scenario.ts";
 export type { SimHost } from "./world/host/host.ts";
@@ -65,7 +66,7 @@ export type { Act, Step } from "./workload/steps.ts";
 // Names of earlier releases.
 export { /** @deprecated Use `timelineOf`. */ timelineOf as storyOf } from "./api/functions.ts";
 export { /** @deprecated Use `formatTimeline`. */ formatTimeline as formatStory } from "./timeline/timeline.ts";
-export { /** @deprecated Use `formatFault`. */ formatFault as tellFault } from "./faults/table.ts";
+export { /** @deprecated Use `formatFault`. */ formatFault as tellFault } from "./api/functions.ts";
 export { /** @deprecated Use `PacketLog`. */ PacketLog as Conversation } from "./wire/packet-log.ts";
 export type { /** @deprecated Use `Timeline`. */ Timeline as Story } from "./timeline/timeline.ts";
 export type { /** @deprecated Use `TimelineOptions`. */ TimelineOptions as StoryOptions } from "./timeline/timeline.ts";

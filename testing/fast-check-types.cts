@@ -5,6 +5,7 @@ import type { Scenario, Step } from "../sim/index.ts" with { "resolution-mode": 
 import type { FaultsOptions, ForAllOptions, ScenariosOptions, StepsOptions } from "./fast-check.ts" with {
   "resolution-mode": "import",
 };
+import type { ForAllInput } from "./for-all/parameters.ts" with { "resolution-mode": "import" };
 import type { Summary, World } from "./index.ts" with { "resolution-mode": "import" };
 
 export type { FaultsOptions, ForAllOptions, ScenariosOptions, StepsOptions };
@@ -18,11 +19,11 @@ export declare function forAll<Values extends [unknown, ...unknown[]]>(
   ...args: [...arbitraries: Arbitraries<Values>, body: Body<Values>]
 ): Promise<Summary>;
 export declare function forAll<Values extends [unknown, ...unknown[]]>(
-  options: ForAllOptions<NoInfer<Values>>,
+  options: ForAllInput<NoInfer<Values>>,
   ...args: [...arbitraries: Arbitraries<Values>, body: Body<Values>]
 ): Promise<Summary>;
 export declare function forAll<Value>(
-  options: ForAllOptions<[NoInfer<Value>]>,
+  options: ForAllInput<[NoInfer<Value>]>,
   arbitrary: Arbitrary<Value>,
   body: (world: World, value: Value) => unknown,
 ): Promise<Summary>;

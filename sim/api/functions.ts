@@ -6,19 +6,22 @@ import * as timelines from "../replay/timeline-of.ts";
 import type { Report, RunOptions } from "../run/report.ts";
 import { RUN_OPTIONS } from "../run/report.ts";
 import * as scenarios from "../scenario/scenario.ts";
-import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import type { ClientPlan, Scenario, ScenarioFault } from "../scenario/scenario.ts";
 import * as shrinking from "../shrink/shrink.ts";
 import type { Timeline, TimelineOptions } from "../timeline/timeline.ts";
 import { CLIENT_FIELDS, SCENARIO_FIELDS } from "../scenario/file.ts";
 import type { ShrinkOptions } from "../shrink/search.ts";
 import { runChecked } from "../scenario/checked.ts";
 import { requireMutants } from "../../core/mutants.ts";
-import { FAULT_KINDS } from "../faults/table.ts";
+import * as faults from "../faults/table.ts";
+import type { ScheduledFaultInput } from "../faults/input.ts";
+import { scheduledOf, withFaultsRead } from "../faults/input.ts";
 import { checkedOptions } from "./run-options.ts";
 
 /** Fills in the defaults of a partial scenario. It warns of unknown fields; a run validates the rest. */
 export function scenario(
-  given: Partial<Omit<Scenario, "clients" | "network" | "disk" | "clocks">> & {
+  given: Partial<Omit<Scenario, "clients" | "network" | "disk" | "clocks" | "faults">> & {
+    faults?: readonly ScheduledFaultInput<ScenarioFault>[];
     clients?: readonly Partial<ClientPlan>[];
     network?: Partial<Scenario["network"]>;
     disk?: Partial<Scenario["disk"]>;
@@ -27,13 +30,18 @@ export function scenario(
 ): Scenario {
   warnOfUnknownOptions("scenario", given, SCENARIO_FIELDS);
   for (const client of given.clients ?? []) warnOfUnknownOptions("A scenario's client", client, CLIENT_FIELDS);
-  return scenarios.scenario(given);
+  return scenarios.scenario(withFaultsRead<Parameters<typeof scenarios.scenario>[0]>(given));
+}
+
+/** Describes a scheduled fault in one line: its trigger, then its effect. */
+export function formatFault(scheduled: ScheduledFaultInput): string {
+  return faults.formatFault(scheduledOf(scheduled));
 }
 
 /** Generates a random scenario. The same seed and options give the same one. */
 export function drawScenario(seed: number, options: drawing.DrawOptions = {}): Scenario {
   warnOfUnknownOptions("drawScenario", options, { servers: true, only: true, config: true, ensemble: true });
-  const kinds = FAULT_KINDS.map(({ kind }) => kind);
+  const kinds = faults.FAULT_KINDS.map(({ kind }) => kind);
   for (const kind of [options.only ?? []].flat()) warnOfUnknownName("drawScenario", "fault", kind, kinds);
   return drawing.drawScenario(seed, options);
 }

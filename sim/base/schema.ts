@@ -7,7 +7,7 @@ import { printable } from "../../core/base/printable.ts";
 
 export type Schema<T> = GenericSchema<unknown, T>;
 
-const FOREVER = "forever";
+export const FOREVER = "forever";
 
 const number = v.number("expected a number of milliseconds");
 const bounded = v.finite<number, string>("expected a finite number of milliseconds");

@@ -20,6 +20,8 @@ import { FaultLog } from "./fault-log.ts";
 import { FaultCheck } from "./fault-check.ts";
 import type { Exit } from "../world/host/types.ts";
 import { warnOfUnknownTrigger } from "./when.ts";
+import type { FaultInput, ScheduledFaultInput, WithFaultInputs } from "./input.ts";
+import { faultOf, scheduledOf } from "./input.ts";
 
 /** Options of a {@link Simulator}. */
 export interface SimulatorOptions extends WorldOptions {
@@ -83,7 +85,7 @@ export class Simulator extends World implements FaultWorld {
   /** The faults that wait for a protocol event or a role. */
   readonly #waiting = new Set<Fault>();
 
-  constructor(options: SimulatorOptions) {
+  constructor(options: WithFaultInputs<SimulatorOptions>) {
     super(options);
     warnOfUnknownOptions("Simulator", options, SIMULATOR_OPTIONS);
     this.#hostsInRole = options.hostsInRole;
@@ -117,7 +119,8 @@ export class Simulator extends World implements FaultWorld {
   }
 
   /** Schedules a fault. Throws a RangeError for a trigger that needs the testing kit. */
-  arm(scheduled: ScheduledFault): void {
+  arm(given: ScheduledFaultInput): void {
+    const scheduled: ScheduledFault = scheduledOf(given);
     const { when, fault } = scheduled;
     this.faultCheck?.onScheduled(scheduled);
     if ("at" in when) return this.at(when.at, () => this.strike(fault));
@@ -128,8 +131,8 @@ export class Simulator extends World implements FaultWorld {
   }
 
   /** Injects a fault after the current event. Use it inside a listener or a tap. */
-  strikeAfterEvent(fault: Fault): void {
-    this.#triggers.fire(fault);
+  strikeAfterEvent(fault: FaultInput): void {
+    this.#triggers.fire(faultOf(fault));
   }
 
   /** Calls `end` after `delay`, unless all faults are healed first. */
@@ -154,7 +157,8 @@ export class Simulator extends World implements FaultWorld {
   }
 
   /** Injects a fault now. One that names a vacant role waits for it, until all faults are healed. */
-  strike(fault: Fault): void {
+  strike(given: FaultInput): void {
+    const fault = faultOf(given);
     this.#waiting.delete(fault);
     const names = targetsOf(fault);
     if (!names.some((name) => this.#isRole(name))) return this.#inject(fault, fault);

@@ -1,6 +1,7 @@
 /** Validates a scenario that a program has built, as if it came from a file. */
 import { knownOptions, warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
 import { plain } from "../base/schema.ts";
+import { withFaultsRead } from "../faults/input.ts";
 import { readScenario, SCENARIO_FIELDS } from "./file.ts";
 import type { Scenario } from "./scenario.ts";
 import { ScenarioError } from "./scenario.ts";
@@ -14,10 +15,10 @@ import { unrolled } from "./unroll.ts";
 export function runChecked<T>(given: Scenario, run: (scenario: Scenario) => T): T {
   warnOfUnknownOptions("scenario", given, SCENARIO_FIELDS);
   const problems = problemsIn(given);
-  if (problems === undefined) return run(unrolled(given));
+  if (problems === undefined) return run(unrolled(withFaultsRead<Scenario>(given)));
   warnOnce(`The scenario "${given.name}" is invalid, so its run may not test what it says:\n${problems}`);
   try {
-    return run(unrolled(given));
+    return run(unrolled(withFaultsRead<Scenario>(given)));
   } catch (error) {
     throw error instanceof TypeError ? new ScenarioError(problems, { cause: error }) : error;
   }

@@ -8,7 +8,7 @@ import { runTest } from "../simulate/simulate.ts";
 import type { World } from "../world/world.ts";
 import { DrawnValues } from "./drawn-values.ts";
 import { libraryOf } from "./library.ts";
-import type { ForAllOptions } from "./parameters.ts";
+import type { ForAllInput } from "./parameters.ts";
 import { PARAMETER_NAMES, refuse, translate } from "./parameters.ts";
 
 type Arbitraries<Values extends unknown[]> = { [Key in keyof Values]: imported.Arbitrary<Values[Key]> };
@@ -27,11 +27,11 @@ export function forAll<Values extends [unknown, ...unknown[]]>(
   ...args: [...arbitraries: Arbitraries<Values>, body: Body<Values>]
 ): Promise<Summary>;
 export function forAll<Values extends [unknown, ...unknown[]]>(
-  options: ForAllOptions<NoInfer<Values>>,
+  options: ForAllInput<NoInfer<Values>>,
   ...args: [...arbitraries: Arbitraries<Values>, body: Body<Values>]
 ): Promise<Summary>;
 export function forAll<Value>(
-  options: ForAllOptions<[NoInfer<Value>]>,
+  options: ForAllInput<[NoInfer<Value>]>,
   arbitrary: imported.Arbitrary<Value>,
   body: (world: World, value: Value) => unknown,
 ): Promise<Summary>;

@@ -1,4 +1,6 @@
 /** Translates fast-check's parameters, in the options of `forAll` or in `fc.configureGlobal`, to the kit's options. */
+import type { WithFaultInputs } from "../../sim/faults/input.ts";
+import type { PlannedFault } from "../faults/faults.ts";
 import type { Parameters } from "fast-check";
 import * as v from "valibot";
 import { count, natural, plain, read } from "../../sim/base/schema.ts";
@@ -60,6 +62,9 @@ export interface FastCheckParameters<Values> {
  * always has the error.
  */
 export type ForAllOptions<Values = unknown[]> = Omit<SimulateOptions, "values"> & FastCheckParameters<Values>;
+
+/** {@link ForAllOptions} to pass in. */
+export type ForAllInput<Values> = WithFaultInputs<ForAllOptions<Values>, PlannedFault>;
 
 export interface Translated {
   readonly options: SimulateOptions<never>;

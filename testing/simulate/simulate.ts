@@ -9,6 +9,9 @@ import { warnOnce } from "../../core/base/warnings.ts";
 import { readBackup } from "../backend/backup.ts";
 import type { Summary } from "./coverage.ts";
 import { Coverage } from "./coverage.ts";
+import type { WithFaultInputs } from "../../sim/faults/input.ts";
+import { withFaultsRead } from "../../sim/faults/input.ts";
+import type { PlannedFault } from "../faults/faults.ts";
 import { CLIENT_FAULTS, FAULT_PERIOD, GENERATED, scaled } from "../faults/faults.ts";
 import type { Caller, SimulateOptions } from "./options.ts";
 import { validateOptions } from "./options.ts";
@@ -76,7 +79,7 @@ const warned = new Set<string>();
  *   wait in real time, and the kit does not notice the end of the test.
  */
 export async function simulate<Values = undefined>(
-  options: SimulateOptions<Values>,
+  options: WithFaultInputs<SimulateOptions<Values>, PlannedFault>,
   body: (world: World, values: Values) => unknown,
 ): Promise<Summary & void> {
   if (arguments[2] !== undefined)
@@ -97,10 +100,11 @@ interface Call<Values> {
 }
 
 export async function runTest<Values>(
-  options: SimulateOptions<Values>,
+  given: WithFaultInputs<SimulateOptions<Values>, PlannedFault>,
   body: (world: World, values: Values) => unknown,
   call: Call<Values>,
 ): Promise<Summary> {
+  const options = withFaultsRead<SimulateOptions<Values>>(given);
   if (running() !== undefined) throw new Error("a simulation cannot run in a process of another one");
   keepDate();
   validateOptions(options, body, FAULT_PERIOD, call.caller);
