@@ -47,7 +47,7 @@ export class FaultCheck {
 function warnOfFields(subject: string, schema: Schema<unknown>, record: object): void {
   const fields = Object.entries(record)
     .filter(([, value]) => value !== undefined)
-    .map(([key, value]) => [key, typeof value === "number" ? 1 : value]);
+    .map(([key, value]) => [key, typeof value === "number" && !Number.isNaN(value) ? 1 : value]);
   const { issues = [] } = v.safeParse(schema, Object.fromEntries(fields));
   for (const issue of issues.filter(({ kind }) => kind === "schema"))
     warnOnce(`${subject} has an invalid "${v.getDotPath(issue)}": ${issue.message}.`);

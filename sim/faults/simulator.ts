@@ -12,7 +12,7 @@ import type { Traced } from "../world/kernel/trace.ts";
 import type { FactListener, Observer } from "./fact-listener.ts";
 import { observerOf } from "./fact-listener.ts";
 import { World } from "../world/world.ts";
-import type { RunLimits, WorldOptions } from "../world/world.ts";
+import type { HostOptionsInput, RunLimits, WorldOptions } from "../world/world.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
 import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
 import type { Strike } from "./fault-log.ts";
@@ -22,6 +22,8 @@ import type { Exit } from "../world/host/types.ts";
 import { warnOfUnknownTrigger } from "./when.ts";
 import type { FaultInput, ScheduledFaultInput, WithFaultInputs } from "./input.ts";
 import { faultOf, scheduledOf } from "./input.ts";
+import { escapeControls, escapeLine } from "../../core/base/printable.ts";
+import { installNodeTripwires } from "../world/kernel/node-tripwires.ts";
 
 /** Options of a {@link Simulator}. */
 export interface SimulatorOptions extends WorldOptions {
@@ -46,7 +48,8 @@ const ROLE_RETRY: Millis = 5;
  * The network, each host, each disk and each client draw from their own random stream, so a change in one does not
  * reshuffle the others. Inside a handler, the platform's clocks, timers and randomness throw.
  *
- * An error in a handler ends that process, and is passed to `onExit`. Without `onExit`, it is printed as a warning.
+ * An error in a handler ends that process, and is passed to `onExit`. Without `onExit`, it is printed as a warning,
+ * and so is a `halt` with a code other than 0.
  *
  * ```js
  * import { idle } from "vivarium/core";
@@ -105,6 +108,11 @@ export class Simulator extends World implements FaultWorld {
     const observer = observerOf(listener);
     if (observer.onFault !== undefined) this.#observers.push(observer);
     super.hear(observer);
+  }
+
+  override addHost(options: HostOptionsInput): SimHost {
+    if (this.faultCheck !== undefined) installNodeTripwires();
+    return super.addHost(options);
   }
 
   override run(limits: RunLimits = {}): ReturnType<World["run"]> {
@@ -202,10 +210,17 @@ export class Simulator extends World implements FaultWorld {
 }
 
 function warnOfError(host: string, exit: Exit): void {
-  if (exit.kind !== "threw") return;
-  warnOnce(
-    `The actor of host "${host}" has ended with an error. To get the error itself, pass onExit(host, exit).\n${String(exit.error)}`,
-  );
+  const actor = `The actor of host "${escapeLine(host)}"`;
+  if (exit.kind === "threw") {
+    const error = escapeControls(String(exit.error));
+    warnOnce(`${actor} has ended with an error. To get the error itself, pass onExit(host, exit).\n${error}`);
+  } else if (exit.kind === "halted" && exit.code !== 0) {
+    const problem = `${actor} has halted with code ${exit.code}, which is a crash.`;
+    warnOnce(
+      `${problem} To handle that, pass onExit(host, exit).\n${escapeLine(String(exit.reason as unknown))}`,
+      problem,
+    );
+  }
 }
 
 export const SIMULATOR_OPTIONS: OptionNames<SimulatorOptions> = {

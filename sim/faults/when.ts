@@ -7,7 +7,8 @@ import type { Traced } from "../world/kernel/trace.ts";
 import { TRACED } from "../world/kernel/trace.ts";
 import type { Schema } from "../base/schema.ts";
 import { chosenFrom, count, exactly, instant, oneOf, text, whole } from "../base/schema.ts";
-import { warnOfUnknownName } from "../../core/base/warnings.ts";
+import { escapeLine } from "../../core/base/printable.ts";
+import { warnOfUnknownName, warnOnce } from "../../core/base/warnings.ts";
 
 // prettier-ignore
 export const FACT_NAMES = [
@@ -185,8 +186,29 @@ function ordinal(n: number): string {
 /** A trigger with a misspelled name never fires. This is cheaper than `whenSchema`, and allows fields that no file has. */
 export function warnOfUnknownTrigger(when: ProtocolPoint): void {
   const subject = "A fault's trigger";
-  if ("fact" in when) warnOfUnknownName(subject, "protocol event", when.fact, FACT_NAMES);
+  if ("nth" in when && !canCount(when.nth))
+    warnOnce(`${subject} never fires, because its "nth" is ${escapeLine(String(when.nth))}. It counts 1, 2, 3, ….`);
+  if ("says" in when) warnOfUnknownPacket(when.says);
+  else if ("fact" in when) warnOfUnknownName(subject, "protocol event", when.fact, FACT_NAMES);
   else if ("disk" in when) warnOfUnknownName(subject, "disk operation", when.disk, DISK_VERBS);
   else if ("write" in when) warnOfUnknownName(subject, "stage of a write", when.write, WRITE_STAGES);
   else if ("event" in when && when.event !== undefined) warnOfUnknownName(subject, "event", when.event, EVENTS);
+}
+
+/** A numeral counts too, and the check of the fields warns of its type. */
+function canCount(nth: unknown): boolean {
+  return Number.isInteger(Number(nth)) && Number(nth) >= 1;
+}
+
+/** How the lines of damaged and unknown packets begin, and that of a snapshot. No scenario file may wait for them. */
+const RARE_WORDS = ["a", "(a", "xid", "type", "unknown"];
+
+function warnOfUnknownPacket(says: string): void {
+  if (typeof says !== "string") return;
+  const begins = (word: string): boolean =>
+    word.startsWith(says) || says.startsWith(`${word} `) || says.startsWith(`${word}:`);
+  if ([...FIRST_WORDS, ...RARE_WORDS, "connect,"].some(begins)) return;
+  const problem = `A fault's trigger never fires, because no ZooKeeper packet begins with "${escapeLine(says)}".`;
+  const advice = 'For a protocol of your own, count the events of a host, as in { host, nth: 1, event: "received" }.';
+  warnOnce(`${problem} ${advice}`);
 }

@@ -35,7 +35,8 @@ export interface WorldOptions {
   readonly latencies?: number | undefined;
   /**
    * Called when an actor ends, for any reason. It may restart it with {@link SimHost.startLater}. An error that the actor
-   * has thrown is in `exit`. Unless this function takes that parameter, a `Simulator` prints the error as a warning.
+   * has thrown is in `exit`. Unless this function takes that parameter, a `Simulator` prints the error as a warning,
+   * and also warns of a `halt` with a code other than 0.
    */
   readonly onExit?: (host: SimHost, exit: Exit) => void;
 }

@@ -6,6 +6,7 @@ import os from "node:os";
 import timers from "node:timers";
 import timersPromises from "node:timers/promises";
 import tls from "node:tls";
+import { installNodeTripwires } from "../../sim/world/kernel/node-tripwires.ts";
 import { delayOf, randomOf, uuidOf } from "./globals.ts";
 import type { AnyFunction, Simulated } from "./patch.ts";
 import { patch, put } from "./patch.ts";
@@ -34,6 +35,8 @@ let installed = false;
 export function installBuiltins(): void {
   if (installed) return;
   installed = true;
+  // Later, it would undo what `exportBuiltins` gives to named imports.
+  installNodeTripwires();
   installEscapes();
   installAddonGuard();
   installNet();

@@ -1,4 +1,4 @@
-import type { Address, CloseCause, ConnId, DiskOp, DiskOutcome, Port } from "../../../core/actor.ts";
+import type { Address, CloseCause, ConnId, DiskOp, DiskOutcome, Millis, Port } from "../../../core/actor.ts";
 import type { Actor, Context } from "../../../core/own-actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import { BufferPool } from "../../../core/base/buffer-pool.ts";
@@ -20,7 +20,7 @@ import { drawFrom } from "../../base/random.ts";
 import type { NetworkUser, Side } from "../network/endpoint.ts";
 import { PauseQueue } from "./pause.ts";
 import type { Trace, Traced } from "../kernel/trace.ts";
-import { enterHandler, leaveHandler, takeTripped } from "../kernel/tripwires.ts";
+import { enterHandler, leaveHandler, takeTripped, watched, withTripwires } from "../kernel/tripwires.ts";
 import type { Observers } from "./observer.ts";
 import type { Network } from "../network/network.ts";
 import type { Range } from "../../base/random.ts";
@@ -174,9 +174,16 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#restartAt = Infinity;
     this.#exit = undefined;
     this.#outbox = this.#newOutbox();
-    this.#actor = this.#parts.boot(this.#parts.prng.fork(`run ${this.#run}`).next(), this.#run, this.#myidOverride);
+    this.#actor = this.#boot();
     for (const { address, port } of this.#listens) this.#world.network.listen(address, this, port);
     this.#schedule(this.#world.agenda.now, Kind.start);
+  }
+
+  /** The first start is usually outside a run, where no trap is installed. */
+  #boot(): Actor {
+    const seed = this.#parts.prng.fork(`run ${this.#run}`).next();
+    const boot = (parts: HostParts): Actor => parts.boot(seed, this.#run, this.#myidOverride);
+    return withTripwires(() => watched("boot", this.name, boot, this.#parts));
   }
 
   /** @internal Replaces the listeners of a process that runs or boots. Accepted connections stay open. */
@@ -304,7 +311,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     // Left over from before the deadline was moved forward.
     if (agenda.now !== this.#wakeAt) return;
     this.#wakeAt = Infinity;
-    const due = this.#actor!.deadline();
+    const due = watched("deadline()", this.name, deadlineOf, this.#actor!);
     if (this.clock.monotonic(agenda.now) < due) return this.#scheduleDeadline();
     const actor = this.#begin("deadline", "onDeadline", due, 0);
     if (this.#isRecording) this.#world.trace.detail(`of ${due}`);
@@ -483,7 +490,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
 
   /** Schedules an event for the actor's deadline. An event that turns out to be early calls this again. */
   #scheduleDeadline(): void {
-    const deadline = this.#actor!.deadline();
+    const deadline = watched("deadline()", this.name, deadlineOf, this.#actor!);
     if (deadline === Infinity) return;
     invariant(deadline === deadline, "a deadline is a number");
     if (typeof deadline !== "number") warnOfDeadline(this.name, deadline);
@@ -523,6 +530,8 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     return outbox;
   }
 }
+
+const deadlineOf = (actor: Actor): Millis => actor.deadline();
 
 /** Only a warning, because released simulators have run such actors. */
 function warnOfDeadline(host: string, deadline: unknown): void {

@@ -1,8 +1,10 @@
 /**
  * While an actor's handler runs, the platform's clock, randomness and timers throw an error that names the handler:
  * code that uses them would not replay. The traps are installed for the length of a run, and test one variable, so they
- * cost one store per event.
+ * cost one store per event. In `boot` and `deadline()` they only warn, because earlier releases ran such actors.
  */
+import { escapeLine } from "../../../core/base/printable.ts";
+import { warnOnce } from "../../../core/base/warnings.ts";
 import { invariant } from "../../../core/invariant.ts";
 
 /** An actor used the real clock, timers or randomness, which would break replay. It is thrown out of the run. */
@@ -13,16 +15,19 @@ export class TripwireError extends Error {
 type Properties = Record<string, unknown>;
 type Callable = (...args: unknown[]) => unknown;
 
+export const USE_NOW = "use cx.now";
+export const USE_SEED = "derive random numbers from the seed that boot receives";
+
 const FUNCTIONS: readonly (readonly [owner: string, name: string, instead: string])[] = [
   ["", "setTimeout", "report deadline()"],
   ["", "setInterval", "report deadline()"],
   ["", "setImmediate", "report deadline()"],
   ["", "queueMicrotask", "finish within the event, or report deadline()"],
   ["", "requestAnimationFrame", "report deadline()"],
-  ["performance", "now", "use cx.now"],
-  ["Math", "random", "draw from a Prng given to the constructor"],
-  ["crypto", "getRandomValues", "draw from a Prng given to the constructor"],
-  ["crypto", "randomUUID", "draw from a Prng given to the constructor"],
+  ["performance", "now", USE_NOW],
+  ["Math", "random", USE_SEED],
+  ["crypto", "getRandomValues", USE_SEED],
+  ["crypto", "randomUUID", USE_SEED],
 ];
 
 /** The running handler and its host; empty between handlers. Two strings, to avoid a concatenation per event. */
@@ -39,6 +44,23 @@ export function enterHandler(handler: string, host: string): void {
 }
 export function leaveHandler(): void {
   running = "";
+}
+
+/** Calls code of an actor that gets no context. */
+export function watched<Subject, Result>(
+  what: "boot" | "deadline()",
+  host: string,
+  call: (subject: Subject) => Result,
+  subject: Subject,
+): Result {
+  const outer = running;
+  const outerHost = runningOn;
+  enterHandler(what, host);
+  try {
+    return call(subject);
+  } finally {
+    enterHandler(outer, outerHost);
+  }
 }
 
 /** Runs code that only observes, such as a test's condition, although a handler is running. */
@@ -76,8 +98,21 @@ export function keepTripwires(): () => void {
   };
 }
 
+/** Warns if an actor is running. */
+export function warnOfUse(name: string, instead: string): void {
+  if (running === "") return;
+  const place = !hasContext() && instead.startsWith("use cx.") ? "in a handler, " : "";
+  const problem = `${running} of ${escapeLine(runningOn)} used ${name}, so its runs may not replay`;
+  warnOnce(`${problem}: ${place}${instead} instead.`, `${running} used ${name}`);
+}
+
+function hasContext(): boolean {
+  return running !== "boot" && running !== "deadline()";
+}
+
 function trip(name: string, instead: string): void {
   if (running === "") return;
+  if (!hasContext()) return warnOfUse(name, instead);
   const error = new TripwireError(`${running} of ${runningOn} used ${name}: ${instead} instead (no ambient authority)`);
   tripped ??= error;
   throw error;

@@ -28,6 +28,12 @@ function inject(fault, when = { at: 1 }) {
   world.run();
 }
 
+function halt(code, options = {}) {
+  const world = new Simulator({ seed: 1, ...options });
+  world.addHost({ name: "a", boot: () => ({ ...idle, onStarted: (cx) => cx.halt(code, "bad\u001b") }) }).start();
+  world.run();
+}
+
 test.each([
   ["runScenario", (options) => runScenario(IDLE, options)],
   ["timelineOf", (options) => timelineOf(IDLE, options)],
@@ -66,6 +72,13 @@ test.each([
   ['Did you mean "sync"?', () => arm({ host: "a", disk: "synk" })],
   ['Did you mean "started"?', () => arm({ host: "a", event: "statred" })],
   ['Did you mean "answered"?', () => arm({ client: "a", write: "anwsered" })],
+  ['no ZooKeeper packet begins with "append"', () => arm({ says: "append" })],
+  ['no ZooKeeper packet begins with "created\\u000a"', () => arm({ says: "created\n" })],
+  ['its "nth" is 0', () => arm({ host: "a", nth: 0 })],
+  ['its "nth" is 1.5', () => arm({ host: "a", nth: 1.5 })],
+  ['invalid "down"', () => inject({ kind: "crash", host: "a", down: NaN }, { host: "a", nth: 99 })],
+  ["halted with code 1, which is a crash. To handle that, pass onExit(host, exit).\nbad\\u001b", () => halt(1)],
+  ["halted with code 2", () => halt(2, { onExit: (_host) => {} })],
   ['invalid "powr": there is no such key', () => inject({ kind: "crash", host: "a", down: 1, powr: "nothing" })],
   ['invalid "power": expected one of', () => inject({ kind: "crash", host: "a", down: 1, power: "none" })],
   ['There is no host "c"', () => inject({ kind: "partition", groups: [["a"], ["c"]], lasts: 5 })],
@@ -81,6 +94,16 @@ test("a valid fault causes no warning", async () => {
     inject({ kind: "crash", host: "a", down: Infinity, power: undefined });
     inject({ kind: "partition", groups: [["a"], ["b"]], lasts: 2.5 });
     inject({ kind: "narrow", from: "a", to: "b", bytesPerMilli: 0.5, lasts: 5 }, { host: "b", nth: 1 });
+  });
+  expect(warnings).toEqual([]);
+});
+
+test("no warning comes for the beginning of a packet, a halt with 0, or one that onExit takes", async () => {
+  const warnings = await warningsOf(() => {
+    for (const says of ["PROP", "PROPOSAL 1:2", "create /a", "connect, session", "closeSession: done", "(a tree"])
+      arm({ says });
+    halt(0);
+    halt(3, { onExit: (_host, _exit) => {} });
   });
   expect(warnings).toEqual([]);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { Simulator, TripwireError } from "../../../../sim/index.ts";
 import { idle } from "../../../../sim/world/idle-actor.ts";
+import { warningsOf } from "../../../support/warnings.ts";
 
 function runOnce(handler: () => void): void {
   const world = new Simulator({ seed: 1 });
@@ -61,4 +62,34 @@ test("the guarded globals, such as Date, work outside simulated code, and are re
   expect(ambient().every((value, i) => Object.is(value, before[i]))).toBe(true);
   expect(() => runOnce(() => void Math.random())).toThrow();
   expect(ambient().every((value, i) => Object.is(value, before[i]))).toBe(true);
+});
+
+test("the advice for randomness names the seed of boot", () => {
+  expect(() => runOnce(() => void Math.random())).toThrow("derive random numbers from the seed that boot receives");
+});
+
+test("boot and deadline() only get a warning, also in a start before the run", async () => {
+  const before = ambient();
+  const world = new Simulator({ seed: 1 });
+  const warnings = await warningsOf(() => {
+    const deadline = () => Date.now() + Infinity;
+    world.addHost({ name: "a\n", boot: () => ({ ...idle, id: Math.random(), deadline }) }).start();
+    world.run();
+  });
+  expect(warnings).toEqual([
+    expect.stringMatching(/^boot of a\\u000a used Math.random, .* the seed that boot receives/),
+    expect.stringMatching(/^deadline\(\) of a\\u000a used Date.now, .* in a handler, use cx.now/),
+  ]);
+  expect(world.host("a\n").running).toBe(true);
+  expect(ambient().every((value, i) => Object.is(value, before[i]))).toBe(true);
+});
+
+test("code after a boot that has thrown is not taken for an actor's", async () => {
+  const world = new Simulator({ seed: 1 });
+  const host = world.addHost({ name: "a", boot: () => expect.fail("broken") });
+  world.at(1, () => {
+    expect(() => host.start()).toThrow("broken");
+    performance.now();
+  });
+  expect(await warningsOf(() => world.run())).toEqual([]);
 });

@@ -1,0 +1,60 @@
+/** In processes of their own, because the traps stay, and named imports of Node's modules differ under vitest. */
+import { spawnSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { ROOT } from "../../../support/project.ts";
+
+function outputOf(program: string): string {
+  const input = `
+    import { idle } from "vivarium/core";
+    import { Simulator } from "vivarium/sim";
+    function run(onStarted) {
+      const world = new Simulator({ seed: 1, onExit: (host, exit) => console.log(exit) });
+      world.addHost({ name: "a", boot: () => ({ ...idle, onStarted }) }).start();
+      world.run();
+    }
+    ${program}`;
+  const done = spawnSync(process.execPath, ["--input-type=module"], { cwd: ROOT, input, encoding: "utf8" });
+  expect(done.status, done.stderr).toBe(0);
+  return done.stdout + done.stderr;
+}
+
+const USES = `
+  import crypto, { randomBytes, randomFill, randomInt, randomUUID } from "node:crypto";
+  import { hrtime } from "node:process";
+  function use() {
+    console.log(randomBytes(3).length, randomInt(1), randomUUID().length, crypto.randomFillSync(Buffer.alloc(2)).length);
+    randomFill(Buffer.alloc(1), () => {});
+    console.log(hrtime().length, typeof process.hrtime.bigint(), typeof process.uptime());
+  }`;
+
+test.each([
+  ["alone", ""],
+  ["with the testing kit", 'import "vivarium/testing/fast-check";'],
+])("Node's clocks and randomness work in a handler, and warn: %s", (_, imports) => {
+  const output = outputOf(`${imports}${USES} run(use);`);
+  expect(output).toMatch(/^3 0 36 2\n2 bigint number\n\(node/);
+  expect(output.match(/(?<=onStarted of a used )[\w.]+/g)).toEqual(
+    "randomBytes randomInt randomUUID randomFillSync randomFill process.hrtime process.hrtime.bigint process.uptime".split(
+      " ",
+    ),
+  );
+  expect(output).toContain("derive random numbers from the seed that boot receives");
+});
+
+test("outside an actor they do not warn", () => {
+  expect(outputOf(`${USES} run(() => {}); use();`)).toBe("3 0 36 2\n2 bigint number\n");
+});
+
+test("a simulator leaves the kit's view of process.env in named imports", () => {
+  const program = `
+    import "vivarium/testing/register";
+    import { env } from "node:process";
+    const before = env;
+    run(() => {});
+    console.log(env === before);`;
+  expect(outputOf(program)).toBe("true\n");
+});
+
+test("a simulator runs without Node's process", () => {
+  expect(outputOf(`delete globalThis.process; run((cx) => cx.halt(0, "done"));`)).toContain("done");
+});
