@@ -24,6 +24,7 @@ import type { FaultInput, ScheduledFaultInput, WithFaultInputs } from "./input.t
 import { faultOf, scheduledOf } from "./input.ts";
 import { escapeControls, escapeLine } from "../../core/base/printable.ts";
 import { installNodeTripwires } from "../world/kernel/node-tripwires.ts";
+import { formatLog } from "../world/kernel/payload.ts";
 
 /** Options of a {@link Simulator}. */
 export interface SimulatorOptions extends WorldOptions {
@@ -42,8 +43,8 @@ const ROLE_RETRY: Millis = 5;
  * Runs any actors in virtual time, with a simulated network, disks and faults. The same seed and inputs give the same
  * run, and the same {@link Simulator.hash}, on every JavaScript engine.
  *
- * `world.trace.record()` keeps a transcript of the actors' events. `findDivergence` finds where two runs of one seed
- * first differ.
+ * `world.trace.record()` keeps a transcript of the actors' events, with their log lines and the payloads that are
+ * text. `findDivergence` finds where two runs of one seed first differ.
  *
  * The network, each host, each disk and each client draw from their own random stream, so a change in one does not
  * reshuffle the others. Inside a handler, the platform's clocks, timers and randomness throw.
@@ -111,8 +112,16 @@ export class Simulator extends World implements FaultWorld {
   }
 
   override addHost(options: HostOptionsInput): SimHost {
-    if (this.faultCheck !== undefined) installNodeTripwires();
+    if (this.faultCheck !== undefined) this.#prepareForOwnActors();
     return super.addHost(options);
+  }
+
+  #prepareForOwnActors(): void {
+    const { trace } = this;
+    if (trace.showsText) return;
+    trace.showsText = true;
+    super.hear({ onLog: (_host, ...line) => void (trace.wordy && trace.effect(formatLog(...line))) });
+    installNodeTripwires();
   }
 
   override run(limits: RunLimits = {}): ReturnType<World["run"]> {

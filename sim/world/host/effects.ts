@@ -80,7 +80,8 @@ export class Effects implements EffectSink {
   send(conn: ConnId, bytes: Uint8Array, start: number, end: number): void {
     if (this.#isPiece) return this.#join(bytes, start, end, (whole, length) => this.send(conn, whole, 0, length));
     this.#trace.mix(end - start);
-    if (this.#trace.wordy) this.#trace.effect(`send conn ${conn} ${end - start} bytes`);
+    if (this.#trace.wordy)
+      this.#trace.effect(`send conn ${conn} ${end - start} bytes${this.#trace.payload(bytes, start, end)}`);
     const side = this.#sides.get(conn);
     if (side === undefined) return;
     side.send(bytes, start, end);
@@ -167,7 +168,7 @@ export class Effects implements EffectSink {
 
   #submit(verb: DiskVerb, op: number, name: string, otherName = "", offset = 0, length = 0, bytes?: Uint8Array): void {
     const request: DiskRequest = { verb, op: op as DiskOp, name, otherName, offset, length, bytes };
-    if (this.#trace.wordy) this.#trace.effect(formatDiskRequest(request));
+    if (this.#trace.wordy) this.#trace.effect(formatDiskRequest(request) + this.#trace.payload(bytes));
     if (op !== 0) this.diskOperations++;
     this.#disk.submit(request);
   }

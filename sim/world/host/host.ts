@@ -363,7 +363,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     const actor = this.#begin("received", "onReceived", side.conn, bytes.length);
     const { trace } = this.#world;
     trace.bytes(bytes, 0, bytes.length);
-    if (trace.wordy) trace.detail(`conn ${side.conn} ${bytes.length} bytes`);
+    if (trace.wordy) trace.detail(`conn ${side.conn} ${bytes.length} bytes${trace.payload(bytes)}`);
     try {
       actor.onReceived(this.#outbox, side.conn, bytes);
     } catch (error) {
@@ -405,7 +405,10 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     const actor = this.#begin("disk done", "onDiskDone", op, outcome.kind.length);
     const { trace } = this.#world;
     if (outcome.kind === "read") trace.bytes(outcome.bytes, 0, outcome.bytes.length);
-    if (trace.wordy) trace.detail(`op ${op} ${formatDiskOutcome(outcome)}`);
+    if (trace.wordy) {
+      const payload = outcome.kind === "read" ? trace.payload(outcome.bytes) : "";
+      trace.detail(`op ${op} ${formatDiskOutcome(outcome)}${payload}`);
+    }
     try {
       actor.onDiskDone(this.#outbox, op, outcome);
     } catch (error) {
@@ -446,10 +449,14 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     const tripped = takeTripped();
     if (tripped !== undefined) throw tripped;
     const crashes = this.#world.crashesInEvent(this);
-    if (crashes) this.#outbox.discard();
-    else this.#outbox.drain(this.#effects);
-    this.#effects.flush();
-    this.#world.trace.end();
+    try {
+      if (crashes) this.#outbox.discard();
+      else this.#outbox.drain(this.#effects);
+      this.#effects.flush();
+    } finally {
+      // A halt calls `onExit`, which may throw to fail the test. The transcript then needs this event most.
+      this.#world.trace.end();
+    }
     if (this.#actor !== undefined && !crashes) {
       this.#scheduleDeadline();
       this.#world.inspect?.(this, event);

@@ -7,7 +7,9 @@
  *     event     seconds  host      happened      with what                        | asked for
  *        17    0.001542  server    received      conn 1 from client: 44 bytes     | append log/version-2/log.1 64 bytes
  */
+import { escapeLine } from "../../../core/base/printable.ts";
 import type { Micros } from "../../base/time.ts";
+import { formatPayload } from "./payload.ts";
 
 /**
  * The kinds of event, as the transcript names them. "disk did": an operation took effect; "disk done": the process was
@@ -55,6 +57,8 @@ function codeOf(what: Traced): number {
 
 /** A running hash of every event and effect, and on request a transcript. */
 export class Trace {
+  /** @internal Whether the transcript shows payloads and log lines. An ensemble has its own ways to show them. */
+  showsText = false;
   #low = 0x811c9dc5 | 0;
   #high = 0x1b873593 | 0;
   #events = 0;
@@ -111,6 +115,12 @@ export class Trace {
     this.#effects += this.#effects === "" ? text : `, ${text}`;
   }
 
+  /** @internal What follows the size of a payload in its line: its text, if it is text. */
+  payload(bytes: Uint8Array | undefined, start: number = 0, end: number = bytes?.length ?? 0): string {
+    const text = this.showsText && bytes !== undefined ? formatPayload(bytes, start, end) : undefined;
+    return text === undefined ? "" : ` ${text}`;
+  }
+
   /** @internal Hashes the lowest 32 bits of a safe integer. */
   mix(word: number): void {
     const low = Math.imul(this.#low ^ word, 0x9e3779b1);
@@ -144,8 +154,8 @@ export class Trace {
     const index = this.#events++;
     let line = "";
     if (this.#recording !== undefined) {
-      line =
-        this.#head + (this.#effects === "" ? ` ${this.#details}` : ` ${this.#details.padEnd(44)} | ${this.#effects}`);
+      const rest = this.#effects === "" ? this.#details : `${this.#details.padEnd(44)} | ${this.#effects}`;
+      line = escapeLine(`${this.#head} ${rest}`);
       this.#recording.lines.push(line);
       this.#recording.hashes.push(this.hash);
     }

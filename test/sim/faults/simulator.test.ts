@@ -138,7 +138,7 @@ test("a crash that is triggered by a protocol step happens exactly at that step"
     "disk did      sync log/version-2/a op 1 -> 1",
     // The event's effects are dropped with it.
     "disk done     op 1 synced -> 12",
-    "disk done     op 1 synced                                  | append log/version-2/a 1 bytes -> 12",
+    "disk done     op 1 synced                                  | append log/version-2/a 1 bytes '3' -> 12",
   ]);
 });
 
