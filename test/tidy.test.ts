@@ -100,6 +100,7 @@ const TESTING_ROWS: readonly (readonly string[])[] = [
   ["search"],
   ["simulate"],
   ["for-all"],
+  ["simulations"],
 ];
 /** The same for the recipes. */
 const RECIPE_ROWS: readonly (readonly string[])[] = [

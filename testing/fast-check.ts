@@ -1,5 +1,5 @@
 /**
- * `vivarium/testing/fast-check`: generated values, fault schedules and scenarios. Needs the package fast-check.
+ * `vivarium/testing/fast-check`: generated values, fault schedules, scenarios and simulations. Needs the package fast-check.
  *
  * ```js
  * await forAll(fc.integer({ min: 1, max: 9 }), (world, workers) => startWorkers(world, workers));
@@ -16,6 +16,7 @@ import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { StepsOptions } from "./for-all/fast-check-steps.ts";
 import { steps, STEPS_OPTIONS } from "./for-all/fast-check-steps.ts";
+import { streamOf } from "./for-all/library.ts";
 import { drawClientFaults, GENERATED } from "./faults/faults.ts";
 import { simplerThan } from "./report/shrink.ts";
 import { KINDS_BY_NAME } from "./faults/point-faults.ts";
@@ -24,6 +25,8 @@ import "./register.ts";
 
 export { forAll } from "./for-all/for-all.ts";
 export type { ForAllOptions } from "./for-all/parameters.ts";
+export { simulations } from "./simulations/simulations.ts";
+export type { Simulation, SimulationsOptions } from "./simulations/simulation.ts";
 export type { StepsOptions };
 export { steps };
 
@@ -113,7 +116,6 @@ class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
   }
   override shrink(value: ScheduledFault): fc.Stream<fc.Value<ScheduledFault>> {
     const simpler = Array.from(simplerThan(value), (one) => new fc.Value(one, undefined)).values();
-    // Version 5 of fast-check has no streams, and takes any iterator.
-    return ("stream" in fc ? fc.stream(simpler) : simpler) as fc.Stream<fc.Value<ScheduledFault>>;
+    return streamOf(simpler);
   }
 }

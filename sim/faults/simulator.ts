@@ -91,7 +91,7 @@ export class Simulator extends World implements FaultWorld {
 
   constructor(options: WithFaultInputs<SimulatorOptions>) {
     super(options);
-    warnOfUnknownOptions("Simulator", options, SIMULATOR_OPTIONS);
+    warnOfUnknownOptions("Simulator", options, { ...SIMULATOR_OPTIONS, disk: true });
     this.#hostsInRole = options.hostsInRole;
     super.hear({ onExit: (host) => this.faultLog.exited(host) });
     if ((options.onExit?.length ?? 0) < 2) super.hear({ onExit: (host, _power, exit) => warnOfError(host, exit) });
@@ -232,8 +232,10 @@ function warnOfError(host: string, exit: Exit): void {
   }
 }
 
-export const SIMULATOR_OPTIONS: OptionNames<SimulatorOptions> = {
+/** Those that an ensemble passes on. Its own `disk` is that of the servers alone. */
+export const SIMULATOR_OPTIONS: OptionNames<Omit<SimulatorOptions, "disk">> = {
   seed: true,
+  clockSeed: true,
   network: true,
   latencies: true,
   onExit: true,

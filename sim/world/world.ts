@@ -2,7 +2,7 @@
 import type { Address, Millis } from "../../core/actor.ts";
 import type { Actor } from "../../core/own-actor.ts";
 import { Agenda } from "./kernel/agenda.ts";
-import { Clock, STEADY_CLOCK } from "./host/clock.ts";
+import { Clock, drawOrigin, STEADY_CLOCK } from "./host/clock.ts";
 import type { ClockProfile } from "./host/clock.ts";
 import { Disk, FAST_DISK } from "./disk/disk.ts";
 import type { DiskProfile, DiskRequest } from "./disk/disk.ts";
@@ -31,6 +31,13 @@ export interface WorldOptions {
   readonly seed: number;
   /** Default: {@link FAST_NETWORK}. */
   readonly network?: NetworkProfile;
+  /** The disk of each host that `addHost` gives none. Default: {@link FAST_DISK}. */
+  readonly disk?: DiskProfile;
+  /**
+   * Any safe integer. With it, `cx.now` has a new origin at each start of each host, as in real processes. Without it,
+   * all hosts have the same `cx.now`, which goes on across restarts. A host with a `clock` of its own keeps that clock.
+   */
+  readonly clockSeed?: number | undefined;
   /** A variant of the seed that changes only the network's latencies, and nothing else that the seed decides. */
   readonly latencies?: number | undefined;
   /**
@@ -51,7 +58,7 @@ export interface HostOptions {
   readonly listens?: readonly Listening[];
   /** Default: {@link STEADY_CLOCK}. */
   readonly clock?: ClockProfile;
-  /** Default: {@link FAST_DISK}. */
+  /** Default: the simulator's `disk`. */
   readonly disk?: DiskProfile;
   /** Logs and snapshots share one directory (`log/…` is `data/…`), as when dataLogDir is not set. */
   readonly oneVolume?: boolean;
@@ -88,6 +95,9 @@ export class World implements Subject {
   #runs = 0;
   readonly #agenda: Agenda = new Agenda();
   readonly #prng: Prng;
+  readonly #disk: DiskProfile;
+  /** Decides the origins of the monotonic clocks. */
+  readonly #origins: Prng | undefined;
   readonly #observers: Observers = observersOf();
   readonly #hosts: Map<string, SimHost> = new Map();
   readonly #world: HostWorld;
@@ -95,6 +105,8 @@ export class World implements Subject {
   constructor(options: WorldOptions) {
     this.seed = options.seed;
     this.#prng = new Prng(options.seed);
+    this.#disk = options.disk ?? FAST_DISK;
+    this.#origins = originsOf(options.clockSeed);
     const latencies = this.#prng.fork(`network${options.latencies ?? ""}`);
     this.network = new Network(this.#agenda, options.network ?? FAST_NETWORK, latencies);
     this.#world = {
@@ -158,17 +170,19 @@ export class World implements Subject {
     invariant(!this.#hosts.has(name), "a host's name is its own");
     const prng = this.#prng.fork(`host ${name}`);
     const clock = options.clock ?? STEADY_CLOCK;
+    const origins = options.clock === undefined ? this.#origins?.fork(name) : undefined;
     const host = new SimHost(this.#world, {
       name,
       number: this.#hosts.size,
       clock: new Clock(clock),
+      originOf: origins && ((run) => drawOrigin(origins.fork(`run ${run}`))),
       timerSlack: clock.timerSlack,
       turn: options.turn ?? DEFAULT_TURN,
       listens: (options.listens ?? []) as readonly Listening[],
       boot: options.boot,
       observers: this.#observers,
       disk: (user) =>
-        new Disk(this.#agenda, options.disk ?? FAST_DISK, prng.fork("disk"), user, options.oneVolume ?? false),
+        new Disk(this.#agenda, options.disk ?? this.#disk, prng.fork("disk"), user, options.oneVolume ?? false),
       prng,
     });
     this.#hosts.set(name, host);
@@ -253,6 +267,14 @@ export class World implements Subject {
 /** `host:port` as an address. */
 export function address(text: string): Address {
   return text as Address;
+}
+
+function originsOf(clockSeed: number | undefined): Prng | undefined {
+  if (clockSeed === undefined) return undefined;
+  if (Number.isSafeInteger(clockSeed)) return new Prng(clockSeed);
+  throw new TypeError(
+    `clockSeed must be a safe integer, not ${typeof clockSeed === "number" ? clockSeed : typeof clockSeed}`,
+  );
 }
 
 /** Refuses a promise, which would end a run before its first event. */

@@ -30,6 +30,11 @@ export function libraryOf(arbitrary: unknown): Library | undefined {
   return arbitrary instanceof required.Arbitrary ? required : undefined;
 }
 
+/** What an arbitrary's `shrink` returns. Version 5 of fast-check has no streams, and takes any iterator. */
+export function streamOf<T>(values: IterableIterator<T>): imported.Stream<T> {
+  return ("stream" in imported ? imported.stream(values) : values) as imported.Stream<T>;
+}
+
 /** What an arbitrary generates a value from. */
 export type Randomness = readonly [random: imported.Random, bias: number | undefined];
 

@@ -6,7 +6,9 @@
 import { AssertionError } from "node:assert";
 import type { Millis } from "../../core/actor.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
-import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
+import type { FaultInput } from "../../sim/faults/input.ts";
+import { faultOf } from "../../sim/faults/input.ts";
+import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { ConnectOptions } from "../process/environment.ts";
 import type { PlannedFault } from "../faults/faults.ts";
@@ -153,13 +155,13 @@ export class World {
   }
 
   /** Injects a fault now; docs/reference/faults.md lists the kinds. Throws a TypeError for an unknown kind or no duration. */
-  strike(fault: Fault): void {
-    this.runner.strike(fault);
+  strike(fault: FaultInput): void {
+    this.runner.strike(faultOf(fault));
   }
   /** Injects a fault when its trigger fires. The test fails if that never happens, unless it is `optional`. */
-  arm(when: When, fault: Fault, options: ArmOptions = {}): void {
+  arm(when: When, fault: FaultInput, options: ArmOptions = {}): void {
     warnOfUnknownOptions("world.arm", options, { optional: true });
-    this.scheduleTracked({ when, fault, ...options }, callers(1).join());
+    this.scheduleTracked({ when, fault: faultOf(fault), ...options }, callers(1).join());
   }
   /** The client's nth write from now is committed, and its connection breaks before the reply, whichever server it uses. */
   loseReply(client: string, nth: number = 1, options: ArmOptions = {}): void {

@@ -3,6 +3,7 @@
  * Both differ from virtual time, which exposes an actor that compares the clocks of two processes.
  */
 import type { Millis } from "../../../core/actor.ts";
+import type { Prng } from "../../../core/base/prng.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 
@@ -29,12 +30,21 @@ export const STEADY_CLOCK: ClockProfile = Object.freeze({
   timerSlack: 0,
 });
 
+/** Twelve days, which fit into 32 bits with room for the run. */
+const ORIGIN_BITS = 30;
+
+/** A real process's monotonic clock counts from its start, and an actor may be started at any time after that. */
+export function drawOrigin(prng: Prng): Millis {
+  return prng.below(2 ** prng.below(ORIGIN_BITS + 1));
+}
+
 const PER_MILLION = 1_000_000;
 /** Time advances, however many faults slow a clock down. */
 const SLOWEST = -900_000;
 
 export class Clock {
   readonly #profile: ClockProfile;
+  #origin: Millis;
   #wallSteps: Millis = 0;
   #drift: number;
   driftAdded = 0;
@@ -44,15 +54,21 @@ export class Clock {
 
   constructor(profile: ClockProfile) {
     this.#profile = profile;
+    this.#origin = profile.monotonicOrigin;
     this.#drift = Math.max(SLOWEST, profile.drift);
   }
 
   monotonic(now: Micros): Millis {
-    return this.#profile.monotonicOrigin + this.#elapsed(now);
+    return this.#origin + this.#elapsed(now);
   }
 
   wall(now: Micros): Millis {
     return this.#profile.wallOrigin + this.#elapsed(now) + this.#wallSteps;
+  }
+
+  /** @internal Makes the monotonic clock show `origin` now, for a new process. */
+  restart(now: Micros, origin: Millis): void {
+    this.#origin = origin - this.#elapsed(now);
   }
 
   /** Steps the wall clock, either way. */
@@ -71,7 +87,7 @@ export class Clock {
   /** The first virtual time at which the monotonic clock shows `deadline` or more. */
   whenMonotonic(deadline: Millis): Micros {
     if (deadline === Infinity) return Infinity;
-    const elapsed = (deadline - this.#profile.monotonicOrigin) * MICROS_PER_MILLI - this.#elapsedSince;
+    const elapsed = (deadline - this.#origin) * MICROS_PER_MILLI - this.#elapsedSince;
     if (elapsed <= 0) return this.#since;
     if (this.#drift === 0) return this.#since + elapsed;
     let at = this.#since + Math.floor((elapsed / (PER_MILLION + this.#drift)) * PER_MILLION);

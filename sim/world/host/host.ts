@@ -46,6 +46,8 @@ export interface HostParts {
   readonly name: string;
   readonly number: number;
   readonly clock: Clock;
+  /** The monotonic time at which each run begins. Without it, the clock goes on across restarts. */
+  readonly originOf: ((run: number) => Millis) | undefined;
   readonly timerSlack: Micros;
   /** The time that a handler takes: the delay before a call or an overdue deadline runs. */
   readonly turn: Range;
@@ -174,6 +176,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#restartAt = Infinity;
     this.#exit = undefined;
     this.#outbox = this.#newOutbox();
+    if (this.#parts.originOf !== undefined) this.clock.restart(this.#world.agenda.now, this.#parts.originOf(this.#run));
     this.#actor = this.#boot();
     for (const { address, port } of this.#listens) this.#world.network.listen(address, this, port);
     this.#schedule(this.#world.agenda.now, Kind.start);
