@@ -1,51 +1,113 @@
-// Finds and shrinks an early reply under crashes and partitions. Run: node examples/primary-backup/simulated.test.js
+// Finds and shrinks a missing sync under generated faults. Run: node examples/primary-backup/simulated.test.js
+/** @import { Operation, RegisterInput, RegisterOutput } from "vivarium/check" */
+/** @import { Simulation } from "vivarium/testing/fast-check" */
+/** @import { Replica, Reply, Request } from "./actors.js" */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { Simulator } from "vivarium/sim";
-import { replica, writer } from "./actors.js";
+import { findOrder, register } from "vivarium/check";
+import { formatFault, Simulator } from "vivarium/sim";
+import { simulations } from "vivarium/testing/fast-check";
+import { backup, client, primary, TIMEOUT } from "./actors.js";
 
-const REPLICAS = ["primary", "backup"];
-const time = fc.nat(50);
-const duration = fc.integer({ min: 1, max: 50 });
-const crash = fc
-  .tuple(fc.constantFrom(...REPLICAS), duration)
-  .map(([host, down]) => ({ kind: "crash", host, down, power: "nothing" }));
-const partition = duration.map((lasts) => ({ kind: "partition", groups: [["primary"], ["backup"]], lasts }));
-const scheduled = fc.record({ when: fc.record({ at: time }), fault: fc.oneof(crash, partition) });
-const plans = fc.record({ seed: fc.nat(), writeTimes: fc.array(time, { minLength: 1 }), faults: fc.array(scheduled) });
+const ADDRESSES = { primary: "primary:7000", backup: "backup:7000" };
+const WITHIN = 10 * TIMEOUT;
+const worlds = simulations({ hosts: ["primary", "backup"], within: WITHIN });
 
-/** Asserts that each acknowledged key is on both disks. */
-function run({ seed, writeTimes, faults }, repliesEarly) {
-  const stored = [];
-  function onExit(host, exit) {
-    if (exit.kind === "threw") throw exit.error;
-    if (exit.reason === "stored") stored.push(host.name);
-  }
-  const world = new Simulator({ seed, faults, onExit });
-  const serve = (name, boot) => world.addHost({ name, boot, listens: [{ address: `${name}:7000`, port: "client" }] });
-  serve("backup", () => replica()).start();
-  serve("primary", () => replica({ backup: "backup:7000", repliesEarly })).start();
-  for (const [i, at] of writeTimes.entries()) {
-    const key = `key${i}`;
-    world.at(at, () => world.addHost({ name: key, boot: () => writer("primary:7000", key) }).start());
-  }
-  world.run({ until: 20_000 });
-
-  if (faults.length === 0) assert.equal(stored.length, writeTimes.length, "without faults, every write succeeds");
-  for (const name of REPLICAS) {
-    const files = world.host(name).disk.names();
-    for (const key of stored)
-      assert.ok(files.includes(`data/keys/${key}`), `${key} was acknowledged, but the ${name} lacks it`);
-  }
+/** @param {Simulation} simulation */
+function simulatorOf(simulation) {
+  return new Simulator({
+    ...simulation,
+    onExit(host, exit) {
+      if (exit.kind === "threw") throw exit.error;
+      if (exit.kind === "halted") assert.fail(`${host.name} has halted: ${exit.reason}`);
+    },
+  });
 }
 
-const losesNoKey = ({ repliesEarly }) => fc.property(plans, (plan) => run(plan, repliesEarly));
+/**
+ * Adds the replicas, and returns the check of their invariant.
+ * @param {Simulator} world
+ * @param {{ skipsSync: boolean }} bugs
+ */
+function addReplicas(world, bugs) {
+  /** @type {{ primary?: Replica, backup?: Replica }} The actors of the latest starts. */
+  const replicas = {};
+  /** @type {(name: "primary" | "backup", create: () => Replica) => void} */
+  const serve = (name, create) => {
+    const boot = () => (replicas[name] = create());
+    world.addHost({ name, boot, listens: [{ address: ADDRESSES[name], port: "client" }] }).start();
+  };
+  serve("primary", () => primary(ADDRESSES.backup));
+  serve("backup", () => backup(bugs));
+  return () => {
+    const limit = replicas.primary?.version() ?? Infinity;
+    assert.ok((replicas.backup?.version() ?? 0) <= limit, "the backup is ahead of the primary");
+  };
+}
 
-await test("an early reply loses a key", () => {
-  const { failed, errorInstance, counterexample } = fc.check(losesNoKey({ repliesEarly: true }), { seed: 1 });
-  assert.ok(failed);
-  console.log(`${errorInstance.message}\n${JSON.stringify(counterexample[0])}`);
+/**
+ * Adds a writer and a reader, and returns their history, which grows during the run.
+ * @param {Simulator} world
+ */
+function addClients(world) {
+  /** @type {Operation<RegisterInput, RegisterOutput>[]} */
+  const operations = [];
+  /** @type {(process: string, request: Request) => { request: Request, onReply: (reply: Reply) => void }} */
+  const record = (process, request) => {
+    const index = operations.length;
+    const operation = { process, input: request, called: world.now, returned: Infinity };
+    operations.push(operation);
+    return {
+      request,
+      onReply: ({ value }) => (operations[index] = { ...operation, returned: world.now, output: value }),
+    };
+  };
+  const write = () => record("writer", { f: "write", value: operations.length });
+  const read = () => record("reader", { f: "read" });
+  world.addHost({ name: "writer", boot: (seed) => client(seed, ADDRESSES, write) }).start();
+  world.addHost({ name: "reader", boot: (seed) => client(seed, ADDRESSES, read) }).start();
+  return operations;
+}
+
+/**
+ * @param {Simulator} world
+ * @param {{ skipsSync: boolean }} bugs
+ */
+function run(world, bugs) {
+  const checkInvariant = addReplicas(world, bugs);
+  const operations = addClients(world);
+  const healedAt = 1000 * WITHIN; // world.now is in microseconds
+  const end = world.run({
+    until: 100 * WITHIN,
+    when() {
+      checkInvariant();
+      return operations.some(
+        ({ input, called, returned }) => input.f === "write" && called > healedAt && returned < Infinity,
+      );
+    },
+  });
+  assert.equal(end, "when", "no write has succeeded since the faults healed");
+  const verdict = findOrder({ operations }, register);
+  if (verdict.kind === "violation") assert.fail(verdict.explanation);
+  assert.equal(verdict.kind, "linearizable");
+}
+
+/** @param {{ skipsSync: boolean }} bugs */
+const isCorrect = (bugs) => fc.property(worlds, (simulation) => run(simulatorOf(simulation), bugs));
+
+await test("without the backup's sync, a write is lost", () => {
+  const { counterexample, errorInstance } = fc.check(isCorrect({ skipsSync: true }), { seed: 1, numRuns: 1000 });
+  assert.ok(counterexample !== null && errorInstance instanceof Error);
+  const [shrunk] = counterexample;
+  console.log(errorInstance.message);
+  for (const fault of shrunk.faults) console.log(`fault: ${formatFault(fault)}`);
+
+  const world = simulatorOf(shrunk);
+  const { lines } = world.trace.record();
+  assert.throws(() => run(world, { skipsSync: true }));
+  const crash = lines.findIndex((line) => line.includes("loses power"));
+  console.log(lines.slice(Math.max(0, crash - 10), crash + 20).join("\n"));
 });
 
-await test("a reply after the backup's loses none", () => fc.assert(losesNoKey({ repliesEarly: false })));
+await test("with it, the register is linearizable", () => fc.assert(isCorrect({ skipsSync: false })));

@@ -1,16 +1,38 @@
 // The same actors on TCP, with their files in ./replicas. Run: node examples/primary-backup/tcp.js
-import { readdirSync } from "node:fs";
+/** @import { Actor } from "vivarium/core" */
+/** @import { Reply, Request } from "./actors.js" */
+import { randomInt } from "node:crypto";
 import { startActor } from "vivarium/server";
-import { replica, writer } from "./actors.js";
+import { backup, client, primary } from "./actors.js";
 
-const serve = (name, actor) => startActor(actor, { directory: `replicas/${name}`, ports: { client: 0 } });
-const addressOf = (running) => `127.0.0.1:${running.ports.client}`;
+/** @type {(name: string, actor: Actor) => Promise<{ address: string, stop(): Promise<unknown> }>} */
+async function serve(name, actor) {
+  const running = await startActor(actor, { directory: `replicas/${name}`, ports: { client: 0 } });
+  return { address: `127.0.0.1:${running.ports.client}`, stop: () => running.stop() };
+}
 
-const backup = await serve("backup", replica());
-const primary = await serve("primary", replica({ backup: addressOf(backup) }));
-const client = await startActor(writer(addressOf(primary), "apple"));
-console.log(`apple: ${(await client.ended).reason}`);
+const second = await serve("backup", backup());
+const first = await serve("primary", primary(second.address));
+const addresses = { primary: first.address, backup: second.address };
 
-await primary.stop();
-await backup.stop();
-console.log(`the backup has: ${readdirSync("replicas/backup/data/keys").join(", ")}`);
+/**
+ * Makes the request until it gets a reply.
+ * @param {Request} request
+ */
+async function call(request) {
+  /** @type {(reply: Reply) => void} */
+  let onReply;
+  /** @type {Promise<Reply>} */
+  const replied = new Promise((resolve) => (onReply = resolve));
+  const running = await startActor(client(randomInt(2 ** 32), addresses, () => ({ request, onReply })));
+  const reply = await replied;
+  await running.stop();
+  return reply;
+}
+
+await call({ f: "write", value: 7 });
+console.log("wrote 7");
+console.log("read", (await call({ f: "read" })).value);
+
+await first.stop();
+await second.stop();

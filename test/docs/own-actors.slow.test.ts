@@ -13,7 +13,9 @@ test("the example of Simulator prints what its comment says", () => {
   expect(output.trimEnd()).toBe(text.split("// ").at(-1));
 });
 
-test("the primary and backup lose a key only with the early reply", () => {
+test("the primary and backup lose a write only without the sync", () => {
   const file = join(ROOT, "examples/primary-backup/simulated.test.js");
-  expect(execFileSync(process.execPath, [file], { encoding: "utf8" })).toMatch(/the backup lacks it[^]*pass 2/);
+  expect(execFileSync(process.execPath, [file], { encoding: "utf8" })).toMatch(
+    /No order of the operations[^]*backup loses power[^]*pass 2/,
+  );
 });
