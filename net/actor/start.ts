@@ -1,6 +1,6 @@
 /** Runs a user's own actor on the real host. */
 import path from "node:path";
-import type { Actor } from "../../core/actor.ts";
+import type { Actor } from "../../core/own-actor.ts";
 import { CheckedOutbox } from "../../core/checked-outbox.ts";
 import { diskOn } from "../host/disk.ts";
 import type { OpenDisk } from "../host/disk.ts";

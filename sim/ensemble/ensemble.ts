@@ -10,7 +10,7 @@ import type { Survival } from "../world/disk/file-image.ts";
 import type { Disk, DiskProfile } from "../world/disk/disk.ts";
 import type { SimulatorOptions } from "../faults/simulator.ts";
 import { serversInRole } from "../faults/roles.ts";
-import type { Fault } from "../faults/table.ts";
+import type { FaultInput, WithFaultInputs } from "../faults/input.ts";
 import type { SimHost } from "../world/host/host.ts";
 import { address } from "../world/world.ts";
 import { Simulator, SIMULATOR_OPTIONS } from "../faults/simulator.ts";
@@ -95,7 +95,7 @@ export class Ensemble {
   /** Servers that lost power and have not recovered since, which a real host learns from its boot id. */
   readonly #lostPower = new Set<string>();
 
-  constructor(options: EnsembleOptions) {
+  constructor(options: WithFaultInputs<EnsembleOptions>) {
     const { servers, observers = 0, firstId = 1 } = options;
     const ids = Array.from({ length: servers + observers }, (_, index) => index + firstId);
     this.names = ids.map(nameOf);
@@ -170,7 +170,7 @@ export class Ensemble {
     this.strike({ kind: "heal" });
   }
   /** Injects a fault now. */
-  strike(fault: Fault): void {
+  strike(fault: FaultInput): void {
     this.world.strike(fault);
   }
 
@@ -239,7 +239,7 @@ export class Ensemble {
     if (own) this.host(name).listenAt(listenersOf(name, own));
   }
 
-  #addServer(options: EnsembleOptions, id: number): void {
+  #addServer(options: Omit<EnsembleOptions, "faults">, id: number): void {
     const name = nameOf(id);
     const { disk: serverDisk } = this.world.addHost({
       name,
