@@ -6,7 +6,7 @@ import type { SimHost } from "../world/host/host.ts";
 import type { Simulator } from "../faults/simulator.ts";
 import { address } from "../world/world.ts";
 import { ProbeConnection, REPLY_WITHIN } from "./connection.ts";
-import { idle } from "../world/idle-actor.ts";
+import { idle } from "../../core/own-actor.ts";
 
 const EVENTS_MAX = 200_000;
 

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import type { Actor, ConnId } from "../../core/actor.ts";
 import * as zk from "../../core/client/operations.ts";
 import { address } from "../../sim/index.ts";
-import { idle } from "../../sim/world/idle-actor.ts";
+import { idle } from "../../core/own-actor.ts";
 import { TestCluster } from "./test-cluster.ts";
 import { reset } from "../../sim/faults/records.ts";
 

@@ -2,7 +2,7 @@
 import type { Actor, Address, ConnId } from "../../core/actor.ts";
 import type { Fault, ScheduledFault } from "../../sim/index.ts";
 import { FAST_NETWORK, Simulator } from "../../sim/index.ts";
-import { idle } from "../../sim/world/idle-actor.ts";
+import { idle } from "../../core/own-actor.ts";
 import { faultAt } from "../../sim/faults/records.ts";
 import { ascii } from "./bytes.ts";
 

@@ -5,7 +5,7 @@ import { Peer } from "../../core/server/exported/peer.ts";
 import type { EnsembleOptions, Report, RunOptions, Scenario, Simulator } from "../../sim/index.ts";
 import { Ensemble, runScenario } from "../../sim/index.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
-import { idle } from "../../sim/world/idle-actor.ts";
+import { idle } from "../../core/own-actor.ts";
 
 /** Servers that are not started yet: by default three, with seed 1. */
 export function newEnsemble(options: Partial<EnsembleOptions> = {}): Ensemble {

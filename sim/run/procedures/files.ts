@@ -15,7 +15,7 @@ import { readFrame } from "../../checkers/disk/snapshot-frame.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import { Simulator } from "../../faults/simulator.ts";
 import type { BackupPart } from "../../scenario/procedure.ts";
-import { idle } from "../../world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 
 export type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 

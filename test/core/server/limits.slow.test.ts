@@ -15,7 +15,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { writePathRequest } from "../../../core/protocol/requests.ts";
 import { StandaloneServer } from "../../../core/server/exported/standalone.ts";
 import { address, Simulator } from "../../../sim/index.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { connectFrame, isEvent, RawClient, readBody, requestFrame, setDataBody } from "../../support/raw-client.ts";
 import { secondsOf } from "../../support/seconds-of.ts";
 import { ServerBench, serverWithClient } from "../../support/server-bench.ts";

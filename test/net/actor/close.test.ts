@@ -6,7 +6,7 @@ import type { RunningActor } from "../../../net/actor/start.ts";
 import { startActor } from "../../../net/actor/start.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import { Simulator } from "../../../sim/faults/simulator.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 
 /** More than the kernel buffers for a peer that does not read. */
 const LARGE = 32 << 20;
@@ -121,7 +121,7 @@ describe("under startActor", () => {
     const open = await serve((cx, conn) => cx.send(conn, Uint8Array.of(1)));
     const lingering = await serve(sendAndClose(1));
     await lingering.closed;
-    for (const { running } of [open, lingering]) expect((await running[end]()).reason).toMatch(/asked to|killed/);
+    for (const { running } of [open, lingering]) expect((await running[end]()).reason).toMatch(/stopped|killed/);
   });
 
   describe("after a halt of the actor's own", () => {

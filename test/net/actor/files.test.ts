@@ -6,7 +6,7 @@ import * as fc from "fast-check";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { startActor } from "../../../net/actor/start.ts";
 import { Simulator } from "../../../sim/faults/simulator.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { sized } from "../../support/size.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-actor-"));

@@ -6,7 +6,7 @@ import path from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { startActor } from "../../../net/actor/start.ts";
 import { Simulator } from "../../../sim/faults/simulator.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-actor-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));

@@ -6,7 +6,7 @@ import type { Actor, CloseCause, ConnId, Facts } from "../../../core/actor.ts";
 import { BareSocket, BareSockets } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { Site } from "../site.ts";
 
 const onWindows = process.platform === "win32";

@@ -9,7 +9,7 @@ import { NO_FACTS } from "../../../core/actor.ts";
 import { BareSockets } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import { quorumTls } from "../../../net/tls/quorum.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { certificate, eventually } from "../site.ts";
 
 const STORES = { keyStore: certificate("server.pem"), trustStore: certificate("ca.pem") };

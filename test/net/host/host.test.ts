@@ -7,7 +7,7 @@ import { BareSockets } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { Actor, Address, ConnId, FileName } from "../../../core/actor.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { JournalActor } from "./journal-actor.ts";
 import { listen } from "../loopback.ts";
 import { Site } from "../site.ts";
@@ -277,7 +277,7 @@ test("calls into an actor from outside run in order, without waiting for another
 test("an actor can be asked to stop in the middle of an event, such as by a listener", async () => {
   const host: NetHost = await start({ ...idle, onReceived: () => host.requestStop() });
   new Peer(host).socket.write("x");
-  expect(await host.halted).toEqual({ code: 0, reason: "asked to" });
+  expect(await host.halted).toEqual({ code: 0, reason: "stopped" });
 });
 
 test("none of the I/O of an event is performed if its actor is killed during that event", async () => {

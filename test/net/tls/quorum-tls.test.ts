@@ -13,7 +13,7 @@ import { quorumTls } from "../../../net/tls/quorum.ts";
 import type { QuorumTls } from "../../../net/tls/quorum.ts";
 import { tlsListener } from "../../../net/tls/context.ts";
 import { found, testWith } from "../../support/features.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { listen } from "../loopback.ts";
 import { Site } from "../site.ts";
 import type { TlsSettings } from "../../../net/tls/settings.ts";

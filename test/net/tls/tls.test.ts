@@ -9,7 +9,7 @@ import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import { subjectName } from "../../../net/tls/subject-name.ts";
 import { openSslName, tlsListener } from "../../../net/tls/context.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { certificate as file } from "../site.ts";
 import { startErrorOf } from "../start-error.ts";
 import type { TlsSettings } from "../../../net/tls/settings.ts";

@@ -11,7 +11,7 @@ import {
   Simulator,
   timelineOf,
 } from "../../../sim/index.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { warningsOf } from "../../support/warnings.ts";
 
 const IDLE = scenario({ phases: [] });

@@ -19,7 +19,7 @@ import type { DenseRun } from "../../../sim/explore/draw-dense.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { SeedSearch } from "../../../sim/explore/search-seed.ts";
 import { CROSSINGS, TRAFFIC_AFTER_EVENTS } from "../../../sim/run/crossings.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { fullTest, sized } from "../../support/size.ts";
 import { fingerprintRuns } from "../../../sim/explore/fingerprint.ts";
 

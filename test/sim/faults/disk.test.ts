@@ -4,7 +4,7 @@ import type { Actor, DirectoryName, FileName, Millis } from "../../../core/actor
 import type { Peer } from "../../../core/server/exported/peer.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
 import { FAST_DISK, Simulator } from "../../../sim/index.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { ascii } from "../../support/bytes.ts";
 import { settledEnsemble, ticking } from "../../support/simulated.ts";
 

@@ -4,7 +4,7 @@ import type { ConnId, Context, DirectoryName, FileName } from "../../../core/act
 import { faultAt, reset } from "../../../sim/faults/records.ts";
 import type { Fault } from "../../../sim/index.ts";
 import { Simulator } from "../../../sim/index.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { ascii } from "../../support/bytes.ts";
 import { pair } from "../../support/pair.ts";
 

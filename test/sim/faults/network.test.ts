@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Actor, Address, ConnId } from "../../../core/actor.ts";
 import type { Fault } from "../../../sim/index.ts";
 import { FAST_NETWORK, Simulator } from "../../../sim/index.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { after, during, pair, timesOf } from "../../support/pair.ts";
 
 const FIRST = 1 as ConnId;

@@ -4,7 +4,7 @@ import type { Actor, FileName, Millis } from "../../../core/actor.ts";
 import type { Fault } from "../../../sim/index.ts";
 import { scenario, Simulator } from "../../../sim/index.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { after, pair, timesOf } from "../../support/pair.ts";
 import { ascii } from "../../support/bytes.ts";
 import { crashAt } from "../../../sim/faults/records.ts";

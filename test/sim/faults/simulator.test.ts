@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Actor, FileName } from "../../../core/actor.ts";
 import type { ScheduledFault } from "../../../sim/index.ts";
 import { findDivergence, formatDivergence, formatFault, Simulator, STEADY_CLOCK } from "../../../sim/index.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 import { after, during, pair, timesOf } from "../../support/pair.ts";
 import { ascii } from "../../support/bytes.ts";
 import { ticking } from "../../support/simulated.ts";

@@ -1,7 +1,7 @@
 /** The API warns of what the command refuses, and of errors in a user's actor. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runScenario, scenario, ScenarioError, shrink, Simulator, timelineOf } from "../../../sim/index.ts";
-import { idle } from "../../../sim/world/idle-actor.ts";
+import { idle } from "../../../core/own-actor.ts";
 
 function warningsOf(run) {
   const emit = vi

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Simulator, TripwireError } from "../../../../sim/index.ts";
-import { idle } from "../../../../sim/world/idle-actor.ts";
+import { idle } from "../../../../core/own-actor.ts";
 import { warningsOf } from "../../../support/warnings.ts";
 
 function runOnce(handler: () => void): void {

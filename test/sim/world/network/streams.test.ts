@@ -3,7 +3,7 @@ import type { Actor, ConnId, Context } from "../../../../core/actor.ts";
 import { QUEUED_HIGH_WATER } from "../../../../core/outbox.ts";
 import type { NetworkProfile, SimulatorOptions } from "../../../../sim/index.ts";
 import { Ensemble, FAST_NETWORK, Simulator } from "../../../../sim/index.ts";
-import { idle } from "../../../../sim/world/idle-actor.ts";
+import { idle } from "../../../../core/own-actor.ts";
 import { address } from "../../../../sim/world/world.ts";
 
 const SERVER = address("server:7000");
