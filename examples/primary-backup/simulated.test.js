@@ -93,14 +93,30 @@ function run(world, bugs) {
   assert.equal(verdict.kind, "linearizable");
 }
 
-/** @param {{ skipsSync: boolean }} bugs */
-const isCorrect = (bugs) => fc.property(worlds, (simulation) => run(simulatorOf(simulation), bugs));
+/**
+ * `onFailure` is called with each simulation that fails. The last one is the smallest.
+ * @param {{ skipsSync: boolean }} bugs
+ * @param {(simulation: Simulation, error: unknown) => void} [onFailure]
+ */
+function isCorrect(bugs, onFailure) {
+  return fc.property(worlds, (simulation) => {
+    try {
+      run(simulatorOf(simulation), bugs);
+    } catch (error) {
+      onFailure?.(simulation, error);
+      throw error;
+    }
+  });
+}
 
-await test("without the backup's sync, a write is lost", () => {
-  const { counterexample, errorInstance } = fc.check(isCorrect({ skipsSync: true }), { seed: 1, numRuns: 1000 });
-  assert.ok(counterexample !== null && errorInstance instanceof Error);
-  const [shrunk] = counterexample;
-  console.log(errorInstance.message);
+await test("without the backup's sync, a write is lost", async () => {
+  /** @type {{ simulation: Simulation, error: unknown }[]} */
+  const failures = [];
+  const property = isCorrect({ skipsSync: true }, (simulation, error) => failures.push({ simulation, error }));
+  await assert.rejects(async () => fc.assert(property, { seed: 1, numRuns: 1000 }));
+  const { simulation: shrunk, error } = failures[failures.length - 1];
+  assert.ok(error instanceof Error);
+  console.log(error.message);
   for (const fault of shrunk.faults) console.log(`fault: ${formatFault(fault)}`);
 
   const world = simulatorOf(shrunk);

@@ -15,7 +15,7 @@ test("the example of Simulator prints what its comment says", () => {
 
 test("the primary and backup lose a write only without the sync", () => {
   const file = join(ROOT, "examples/primary-backup/simulated.test.js");
-  expect(execFileSync(process.execPath, [file], { encoding: "utf8" })).toMatch(
+  expect(execFileSync(process.execPath, ["--test-reporter=tap", file], { encoding: "utf8" })).toMatch(
     /No order of the operations[^]*backup loses power[^]*pass 2/,
   );
 });

@@ -4,16 +4,9 @@ import { expect, test } from "vitest";
 import type { ScheduledFault } from "../../sim/index.ts";
 import { readScenario, writeScenario } from "../../sim/index.ts";
 import { ONCE, replayOf, savedFailureOf } from "./failure.ts";
+import { check } from "./run-details.ts";
 import { simulate } from "../../testing/index.ts";
 import { faults, forAll, scenarios, steps } from "../../testing/fast-check.ts";
-
-/** `fc.check`, which fast-check 5 does not have. */
-function check(property, parameters) {
-  return new Promise<fc.RunDetails<unknown>>((resolve) => {
-    const plugins = [() => ({ onAllRunsComplete: resolve })];
-    fc.assert(property, { ...parameters, plugins }).catch(() => {});
-  });
-}
 
 test("a property over fault schedules shrinks to the one fault that breaks it", async () => {
   const schedules = faults({ clients: ["ann"], only: ["crash", "pause"] });

@@ -4,10 +4,11 @@ import { idle } from "../../core/index.ts";
 import { FAST_DISK, FAST_NETWORK, Simulator } from "../../sim/index.ts";
 import { simulations } from "../../testing/fast-check.ts";
 import { warningsOf } from "../support/warnings.ts";
+import { check } from "./run-details.ts";
 
 const HOSTS = ["a", "b", "c"];
 const WITHIN = 1000;
-const sample = (numRuns, options = {}) =>
+const sample = async (numRuns, options = {}) =>
   fc.sample(simulations({ hosts: HOSTS, within: WITHIN, ...options }), { seed: 1, numRuns });
 const kindsOf = ({ faults }) => new Set(faults.map(({ fault }) => fault.kind));
 
@@ -41,8 +42,8 @@ test.each([
   { hosts: ["only"], within: 10, period: 1 },
   { hosts: ["a", "b"], within: 10_000_000, period: 1_000_000 },
 ])("every simulation of $hosts within $within ms runs without a warning, and ends with all hosts up", async (setup) => {
-  const warnings = await warningsOf(() => {
-    for (const simulation of sample(40, { hosts: setup.hosts, within: setup.within })) {
+  const warnings = await warningsOf(async () => {
+    for (const simulation of await sample(40, { hosts: setup.hosts, within: setup.within })) {
       const world = run(simulation, setup);
       expect([...world.hosts()].filter((host) => !host.running || host.paused)).toEqual([]);
       expect(world.faultsWaiting).toBe(0);
@@ -51,13 +52,13 @@ test.each([
   expect(warnings).toEqual([]);
 });
 
-test("a simulation that was stored as JSON gives the same run", () => {
-  for (const simulation of sample(5))
+test("a simulation that was stored as JSON gives the same run", async () => {
+  for (const simulation of await sample(5))
     expect(run(JSON.parse(JSON.stringify(simulation))).hash).toBe(run(simulation).hash);
 });
 
-test("all kinds of fault and of trigger occur, but no run has them all", () => {
-  const all = sample(300);
+test("all kinds of fault and of trigger occur, but no run has them all", async () => {
+  const all = await sample(300);
   const faults = all.flatMap((simulation) => simulation.faults);
   const kinds = [...kindsOf({ faults })].toSorted((a, b) => a.localeCompare(b));
   expect(kinds.join(" ")).toBe("block crash cut cutFrame drift heal late partition pause slow slowDisk stepWall");
@@ -66,8 +67,8 @@ test("all kinds of fault and of trigger occur, but no run has them all", () => {
   for (const key of ["at", "event", "disk"]) expect(faults.some(({ when }) => key in when)).toBe(true);
 });
 
-test("latencies and drifts keep their documented bounds", () => {
-  for (const { network, disk, faults } of sample(300)) {
+test("latencies and drifts keep their documented bounds", async () => {
+  for (const { network, disk, faults } of await sample(300)) {
     expect(network.latency[1]).toBeLessThanOrEqual((1000 * WITHIN) / 40);
     expect(disk.sync[1]).toBeLessThanOrEqual((1000 * WITHIN) / 50);
     const drifts = faults.map(({ fault }) => fault).filter(({ kind }) => kind === "drift");
@@ -76,8 +77,8 @@ test("latencies and drifts keep their documented bounds", () => {
   }
 });
 
-test("now differs between hosts, and may go back across a restart", () => {
-  const origins = sample(20).map((simulation) => {
+test("now differs between hosts, and may go back across a restart", async () => {
+  const origins = (await sample(20)).map((simulation) => {
     const fault = { kind: "crash", host: "a", down: 10 } as const;
     const world = new Simulator({ ...simulation, faults: [{ when: { at: 5000 }, fault }] });
     const seen = [];
@@ -92,46 +93,48 @@ test("now differs between hosts, and may go back across a restart", () => {
   expect(origins.some(([a, b]) => b > a + WITHIN)).toBe(true);
 });
 
-function shrunk(fails) {
+async function shrunk(fails) {
   let runs = 0;
   const holds = (simulation) => {
     runs++;
     return !fails(simulation);
   };
-  const property = fc.property(simulations({ hosts: HOSTS, within: WITHIN }), holds);
-  const details = fc.check(property, { seed: 1, numRuns: 1000 });
+  const property = fc.asyncProperty(simulations({ hosts: HOSTS, within: WITHIN }), async (one) => holds(one));
+  const details = await check(property, { seed: 1, numRuns: 1000 });
   return { simulation: details.counterexample[0], shrinkRuns: runs - details.numRuns, details, property };
 }
 
-test("a failure that needs nothing shrinks to no fault, the default latencies and equal clocks", () => {
-  const { simulation } = shrunk(() => true);
+test("a failure that needs nothing shrinks to no fault, the default latencies and equal clocks", async () => {
+  const { simulation } = await shrunk(() => true);
   expect(simulation.faults).toEqual([]);
   expect(simulation.network.latency).toEqual(FAST_NETWORK.latency);
   expect(simulation.disk.sync).toEqual(FAST_DISK.sync);
   expect(simulation).not.toHaveProperty("clockSeed");
 });
 
-test("a failure keeps the faults, the latency and the clocks that it needs, and its path replays", () => {
-  const { simulation, details, property } = shrunk(
+test("a failure keeps the faults, the latency and the clocks that it needs, and its path replays", async () => {
+  const { simulation, details, property } = await shrunk(
     (one) =>
       kindsOf(one).has("pause") && kindsOf(one).has("crash") && one.network.latency[1] > 1000 && "clockSeed" in one,
   );
   expect(simulation.faults).toHaveLength(3);
   expect(simulation.faults.at(-1)).toEqual({ when: { at: WITHIN }, fault: { kind: "heal" } });
   expect(simulation.network.latency[1]).toBeLessThanOrEqual(2001);
-  const replayed = fc.check(property, { seed: 1, path: details.counterexamplePath, endOnFailure: true });
+  const replayed = await check(property, { seed: 1, path: details.counterexamplePath, endOnFailure: true });
   expect(replayed.counterexample).toEqual([simulation]);
 });
 
-test("shrinking tries other seeds if a removal hides the failure", () => {
-  const { simulation } = shrunk((one) => kindsOf(one).has("pause") && (one.seed + one.faults.length) % 13 === 0);
+test("shrinking tries other seeds if a removal hides the failure", async () => {
+  const { simulation } = await shrunk((one) => kindsOf(one).has("pause") && (one.seed + one.faults.length) % 13 === 0);
   expect(simulation.faults.map(({ fault }) => fault.kind)).toEqual(["pause", "heal"]);
 });
 
-test("shrinking makes at most 2,000 runs", () => {
+test("shrinking makes at most 2,000 runs", async () => {
   // Every 500th candidate fails, so each step of shrinking is long, and another follows.
   let candidates = 0;
-  const { shrinkRuns } = shrunk(({ faults }) => (candidates > 0 || faults.length > 40) && candidates++ % 500 === 0);
+  const { shrinkRuns } = await shrunk(
+    ({ faults }) => (candidates > 0 || faults.length > 40) && candidates++ % 500 === 0,
+  );
   expect(shrinkRuns).toBeGreaterThanOrEqual(1800);
   expect(shrinkRuns).toBeLessThanOrEqual(2000);
 });
