@@ -20,7 +20,7 @@ import { drawFrom } from "../../base/random.ts";
 import type { NetworkUser, Side } from "../network/endpoint.ts";
 import { PauseQueue } from "./pause.ts";
 import type { Trace, Traced } from "../kernel/trace.ts";
-import { enterHandler, leaveHandler, takeTripped, watched, withTripwires } from "../kernel/tripwires.ts";
+import { enterHandler, leaveHandler, takeTripped, watched, withBootTripwires } from "../kernel/tripwires.ts";
 import type { Observers } from "./observer.ts";
 import type { Network } from "../network/network.ts";
 import type { Range } from "../../base/random.ts";
@@ -186,7 +186,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   #boot(): Actor {
     const seed = this.#parts.prng.fork(`run ${this.#run}`).next();
     const boot = (parts: HostParts): Actor => parts.boot(seed, this.#run, this.#myidOverride);
-    return withTripwires(() => watched("boot", this.name, boot, this.#parts));
+    return withBootTripwires(() => watched("boot", this.name, boot, this.#parts));
   }
 
   /** @internal Replaces the listeners of a process that runs or boots. Accepted connections stay open. */

@@ -14,6 +14,7 @@ export class TripwireError extends Error {
 
 type Properties = Record<string, unknown>;
 type Callable = (...args: unknown[]) => unknown;
+type OnUse = (name: string, instead: string) => void;
 
 export const USE_NOW = "use cx.now";
 export const USE_SEED = "derive random numbers from the seed that boot receives";
@@ -90,6 +91,20 @@ export function withTripwires<T>(body: () => T): T {
   }
 }
 
+/** Calls `boot`. Outside a run, a trap that it stores only warns later, as earlier releases gave it the real function. */
+export function withBootTripwires<T>(boot: () => T): T {
+  if (depth > 0) return boot();
+  let isBooting = true;
+  depth++;
+  install((name, instead) => (isBooting ? trip : warnOfUse)(name, instead));
+  try {
+    return boot();
+  } finally {
+    isBooting = false;
+    if (--depth === 0) uninstall();
+  }
+}
+
 /** Keeps the traps installed across many short runs. Returns the function that removes them. */
 export function keepTripwires(): () => void {
   if (depth++ === 0) install();
@@ -118,7 +133,7 @@ function trip(name: string, instead: string): void {
   throw error;
 }
 
-function install(): void {
+function install(onUse: OnUse = trip): void {
   invariant(restore.length === 0, "traps are laid once");
   const world = globalThis as unknown as Properties;
   for (const [ownerName, name, instead] of FUNCTIONS) {
@@ -127,31 +142,31 @@ function install(): void {
     if (owner === undefined || typeof original !== "function") continue;
     const full = ownerName === "" ? name : `${ownerName}.${name}`;
     const trap = function (this: unknown, ...args: unknown[]): unknown {
-      trip(full, instead);
+      onUse(full, instead);
       return (original as Callable).apply(this === undefined ? owner : this, args);
     };
     // Copies the symbol by which Node's util.promisify recognizes timers.
     replace(owner, name, Object.assign(trap, original));
   }
-  const date = dateTrap(world["Date"] as DateConstructor);
+  const date = dateTrap(world["Date"] as DateConstructor, onUse);
   replace(world, "Date", date);
   // Deep-equality checks may begin with `date.constructor === Date`.
   replace(date.prototype as unknown as Properties, "constructor", date);
 }
 
 /** Reading the current time is forbidden; computing with a given time is not. */
-function dateTrap(Real: DateConstructor): DateConstructor {
+function dateTrap(Real: DateConstructor, onUse: OnUse): DateConstructor {
   return new Proxy(Real, {
     construct(target, args: unknown[], newTarget) {
-      if (args.length === 0) trip("new Date()", "use cx.wall");
+      if (args.length === 0) onUse("new Date()", "use cx.wall");
       return Reflect.construct(target, args, newTarget) as object;
     },
     apply(target, self, args: unknown[]) {
-      trip("Date()", "use cx.wall");
+      onUse("Date()", "use cx.wall");
       return Reflect.apply(target, self, args) as string;
     },
     get(target, property, receiver) {
-      if (property === "now") trip("Date.now", "use cx.now or cx.wall");
+      if (property === "now") onUse("Date.now", "use cx.now or cx.wall");
       return Reflect.get(target, property, receiver) as unknown;
     },
   });

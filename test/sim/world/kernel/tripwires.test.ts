@@ -84,6 +84,26 @@ test("boot and deadline() only get a warning, also in a start before the run", a
   expect(ambient().every((value, i) => Object.is(value, before[i]))).toBe(true);
 });
 
+test.each([
+  ["Math.random", () => Math.random],
+  ["performance.now", () => performance.now.bind(performance)],
+  [
+    "new Date()",
+    (Kept = Date) =>
+      () =>
+        new Kept(),
+  ],
+] as [string, () => () => unknown][])("%s only warns if a boot before the run has stored it", async (name, store) => {
+  const world = new Simulator({ seed: 1 });
+  const warnings = await warningsOf(() => {
+    world.addHost({ name: "a", boot: () => ({ ...idle, onStarted: calling(store()) }) }).start();
+    world.run();
+  });
+  expect(warnings).toEqual([expect.stringContaining(`onStarted of a used ${name}, so`)]);
+  expect(world.host("a").running).toBe(true);
+});
+const calling = (stored: () => unknown) => (): void => void stored();
+
 test("code after a boot that has thrown is not taken for an actor's", async () => {
   const world = new Simulator({ seed: 1 });
   const host = world.addHost({ name: "a", boot: () => expect.fail("broken") });
