@@ -15,6 +15,10 @@
  * A {@link Scenario} is a run as data. {@link drawScenario} generates one from a seed, and {@link shrink} minimizes a
  * failing one. {@link Simulator} is the layer below, for actors of your own. See docs/simulator/replay.md.
  */
+import { installNodeTripwires } from "./world/kernel/node-tripwires.ts";
+
+installNodeTripwires();
+
 export { drawScenario, formatFault, runScenario, scenario, shrink, timelineOf } from "./api/functions.ts";
 export { STEADY_CLOCK, WALL_ORIGIN } from "./world/host/clock.ts";
 export type { ClockProfile } from "./world/host/clock.ts";

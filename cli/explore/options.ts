@@ -10,7 +10,7 @@ import type { Seeds } from "../../sim/explore/report.ts";
 import type { Settings } from "../../sim/explore/settings.ts";
 import { readSettings } from "../../sim/explore/settings.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
-import { ScenarioError } from "../../sim/index.ts";
+import { ScenarioError } from "../../sim/scenario/scenario.ts";
 import { seedUpTo } from "../options/seed.ts";
 import { whole } from "../options/integer.ts";
 import { duration, wholeDuration } from "../options/time.ts";

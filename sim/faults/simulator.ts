@@ -23,7 +23,6 @@ import { warnOfUnknownTrigger } from "./when.ts";
 import type { FaultInput, ScheduledFaultInput, WithFaultInputs } from "./input.ts";
 import { faultOf, scheduledOf } from "./input.ts";
 import { escapeControls, escapeLine } from "../../core/base/printable.ts";
-import { installNodeTripwires } from "../world/kernel/node-tripwires.ts";
 import { formatLog } from "../world/kernel/payload.ts";
 
 /** Options of a {@link Simulator}. */
@@ -121,7 +120,6 @@ export class Simulator extends World implements FaultWorld {
     if (trace.showsText) return;
     trace.showsText = true;
     super.hear({ onLog: (_host, ...line) => void (trace.wordy && trace.effect(formatLog(...line))) });
-    installNodeTripwires();
   }
 
   override run(limits: RunLimits = {}): ReturnType<World["run"]> {

@@ -2,7 +2,8 @@
  * Warns if an actor uses the clocks or the randomness of Node's own modules. A browser has none of them.
  *
  * A named import sees a replaced function only after `syncBuiltinESMExports`, which is slow and touches every built-in
- * module. So these traps are installed once and stay. Outside an actor, they only pass the call on.
+ * module. So these traps are installed once and stay. Outside an actor, they only pass the call on. They are installed
+ * at the import, because during a test that call would leave the test's mocks in named imports for good.
  */
 import { USE_NOW, USE_SEED, warnOfUse } from "./tripwires.ts";
 

@@ -58,3 +58,14 @@ test("a simulator leaves the kit's view of process.env in named imports", () => 
 test("a simulator runs without Node's process", () => {
   expect(outputOf(`delete globalThis.process; run((cx) => cx.halt(0, "done"));`)).toContain("done");
 });
+
+test("a mock that is active during the first run does not stay in named imports", () => {
+  const program = `
+    import fs, { existsSync } from "node:fs";
+    const real = fs.existsSync;
+    fs.existsSync = () => true;
+    run(() => {});
+    fs.existsSync = real;
+    console.log(existsSync === real);`;
+  expect(outputOf(program)).toBe("true\n");
+});
