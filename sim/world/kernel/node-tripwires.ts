@@ -12,6 +12,13 @@ declare const process: (Properties & { getBuiltinModule?(name: string): Properti
 
 const RANDOM_FUNCTIONS = ["randomBytes", "randomFill", "randomFillSync", "randomInt", "randomUUID"];
 
+/** Jest loads this module anew for each test file. A trap around the last one would keep all those files in memory. */
+const INSTALLED = Symbol.for("vivarium.nodeTripwire");
+interface Installed {
+  readonly trap: object;
+  readonly original: object;
+}
+
 let isInstalled = false;
 
 export function installNodeTripwires(): void {
@@ -27,12 +34,17 @@ export function installNodeTripwires(): void {
 }
 
 function trap(owner: Properties | undefined, key: string, name: string, instead: string): void {
-  const original = owner?.[key];
-  if (owner === undefined || typeof original !== "function") return;
-  const warning = new Proxy(original, {
+  const present = owner?.[key];
+  if (owner === undefined || typeof present !== "function") return;
+  const earlier = Reflect.get(present, INSTALLED) as Installed | undefined;
+  const original = earlier?.trap === present ? earlier.original : present;
+  const warning: object = new Proxy(original, {
     apply(target, self, args: unknown[]): unknown {
       warnOfUse(name, instead);
-      return Reflect.apply(target, self, args);
+      return Reflect.apply(target as () => unknown, self, args);
+    },
+    get(target, property, receiver): unknown {
+      return property === INSTALLED ? { trap: warning, original } : Reflect.get(target, property, receiver);
     },
   });
   Reflect.set(owner, key, warning);

@@ -69,3 +69,14 @@ test("a mock that is active during the first run does not stay in named imports"
     console.log(existsSync === real);`;
   expect(outputOf(program)).toBe("true\n");
 });
+
+test("a second copy of the traps, as in Jest's next file, replaces the first", () => {
+  const program = `
+    import crypto from "node:crypto";
+    import { inspect } from "node:util";
+    run(() => {});
+    (await import("./dist/sim/world/kernel/node-tripwires.js?again")).installNodeTripwires();
+    for (const trap of [crypto.randomUUID, process.hrtime.bigint])
+      console.log(inspect(trap, { showProxy: true }).match(/Proxy/g).length);`;
+  expect(outputOf(program)).toBe("1\n1\n");
+});
