@@ -302,7 +302,7 @@ export class PeerLifecycle {
 
   replaceDatabase(cx: Context, recovered: Recovered): void {
     // A restored history lacks the epoch that earlier reports say is served, and would be given up for it.
-    this.rejoin.forgetOthers();
+    this.rejoin.forgetOthers(cx);
     this.#replace(cx, recovered);
     this.inRole.roleState = this.#newRoleState(cx);
   }
@@ -331,7 +331,7 @@ export class PeerLifecycle {
     this.#parts.recovery.apply({ does: "serve" });
     this.#parts.epochs.diskError = undefined;
     this.#membership.onServing(cx, epoch, tree);
-    this.rejoin.forgetOthers();
+    this.rejoin.forgetOthers(cx);
     this.loss.onServing(cx);
     port.serve(cx, roleState.state, roleState.reads);
     if (kind === "leading") {

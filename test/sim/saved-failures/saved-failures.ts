@@ -21,6 +21,9 @@ const DRAIN_RENEWS_NOTHING = patch(
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
+  "member-of-an-unused-ensemble-misses-the-joined-voters": {
+    bug: patch("R4", "core/server/data-loss/rejoin.js", '"joined" in peer', "false"),
+  },
   "handover-drops-the-report-of-a-new-voter": {
     bug: patch("R4", "core/server/peer/lifecycle.js", "joined.hasNews = «true»", "this.rejoin.joined.hasNews"),
   },
@@ -163,7 +166,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: patch(
       "R2",
       "core/server/peer/lifecycle.js",
-      "«this.rejoin.forgetOthers()»;\n        this.#replace(",
+      "«this.rejoin.forgetOthers(cx)»;\n        this.#replace(",
       "undefined",
     ),
     reaches: "history set aside",
