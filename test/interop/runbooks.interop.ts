@@ -8,6 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { linkTo, type Topic } from "../../core/base/manual.ts";
+import { EPOCH_MAX } from "../../core/base/zxid.ts";
 import { fullTest, sized } from "../support/size.ts";
 import { expectLastingInEnsemble } from "../support/restarts.ts";
 import { until } from "../support/until.ts";
@@ -652,6 +653,19 @@ test("runbooks: an excerpt may differ from the output in numbers and paths, but 
   expect(isExcerpt("Saved /b: 24\nnodes … Done.", output)).toBe(true);
   expect(isExcerpt("Saved /b: 24 sessions", output)).toBe(false);
   expect(isExcerpt("Done. … Saved", output)).toBe(false);
+});
+
+runbookTest(fullTest, "runbooks: export the tree when no epoch is left", { epochs: "epochs" }, async ({ epochs }) => {
+  const site = await running(3);
+  const [one] = site.members;
+  await Promise.all(site.members.map((member) => stop(member)));
+  for (const { dataDir } of site.members) fs.writeFileSync(`${dataDir}/version-2/acceptedEpoch`, `${EPOCH_MAX}`);
+  for (const { dataDir } of site.members) fs.writeFileSync(`${dataDir}/version-2/currentEpoch`, `${EPOCH_MAX}`);
+  await Promise.all(site.members.map((member) => site.start(member)));
+  await awaitWait(one, /has accepted the last epoch/);
+  await epochs.run(site, one, "vivarium data export zoo.cfg / --out tree.jsonl");
+  const exported = fs.readFileSync(path.join(site.shellOf(one, {}).cwd, "tree.jsonl"), "utf8");
+  expect(exported.match(/"path":"\/kept-node-/g)).toHaveLength(20);
 });
 
 test("runbooks: every section with commands has a test", () => {
