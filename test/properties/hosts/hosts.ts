@@ -50,7 +50,7 @@ export function simulated(program: Program, seed: number): Outcome {
 
 export async function real(program: Program, { host, refusing }: Loopback): Promise<Outcome> {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-hosts-"));
-  const started = new Map<Name | "nobody", { readonly running: RunningActor; readonly monitor: Monitor }>();
+  const started = new Map<Name | "closedPort", { readonly running: RunningActor; readonly monitor: Monitor }>();
   let phase: "running" | "over" = "running";
   const trial = new Trial(program, {
     isReady: () => started.size === NAMES.length,

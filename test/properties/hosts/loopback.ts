@@ -12,7 +12,7 @@ const OWN_HOST = "127.0.37.1";
 export interface Loopback {
   /** Where the actors listen. */
   readonly host: string;
-  /** It refuses connections, and nobody else can listen there: a connected socket is bound to it. */
+  /** It refuses connections, and no other process can listen there: a connected socket is bound to it. */
   readonly refusing: Address;
   close(): void;
 }

@@ -36,7 +36,7 @@ export interface Connection {
   readonly from: Name;
   /** `restart` is the first start of an actor that never restarts. */
   readonly opensAt: "start" | "restart";
-  readonly to: "peer" | "nobody";
+  readonly to: "peer" | "closedPort";
   readonly dialler: Script;
   readonly listener: Script;
 }
@@ -113,7 +113,7 @@ const connections: fc.Arbitrary<Connection> = fc
   .record({
     from: fc.constantFrom(...NAMES),
     opensAt: fc.constantFrom("start", "restart"),
-    to: fc.nat(11).map((roll) => (roll < 11 ? "peer" : "nobody")),
+    to: fc.nat(11).map((roll) => (roll < 11 ? "peer" : "closedPort")),
     closer: closers,
     early: connecting,
     dialler: ends,

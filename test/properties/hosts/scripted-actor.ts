@@ -16,7 +16,7 @@ export interface Surroundings {
   readonly check: Check;
   /** False until both actors have had their ports. */
   isReady(): boolean;
-  addressOf(name: Name | "nobody", port: PlainPort): Address;
+  addressOf(name: Name | "closedPort", port: PlainPort): Address;
   /** Stops or kills the actor, after the current event. */
   interrupt(name: Name, by: "stop" | "kill"): void;
 }
@@ -108,7 +108,7 @@ export class ScriptedActor implements Actor {
     this.#actAt = typeof after === "number" ? cx.now + after : Infinity;
     for (const [index, connection] of program.connections.entries()) {
       if (connection.from !== this.#name || runOf(program, connection) !== this.#run) continue;
-      const to = connection.to === "peer" ? peerOf(this.#name) : "nobody";
+      const to = connection.to === "peer" ? peerOf(this.#name) : "closedPort";
       const conn = cx.connect(this.#surroundings.addressOf(to, PLAIN_PORTS[index]!));
       this.#add(conn, index, "dialler").advance(cx);
     }

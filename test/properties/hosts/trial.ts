@@ -79,7 +79,7 @@ export class Trial {
   /** Its kind depends only on the program. */
   #resultOf(connection: Connection, dialler: End, listener: End | undefined): Result {
     const diallerCloses = has(connection.dialler, "close");
-    if (connection.to === "nobody") {
+    if (connection.to === "closedPort") {
       const isDecided = !diallerCloses && this.#isDiallerLast(connection);
       return isDecided ? { kind: "refused", causes: [dialler.cause] } : { kind: "open to choice" };
     }
