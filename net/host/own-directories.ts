@@ -26,6 +26,7 @@ interface Known {
 
 export class OwnDirectories {
   #isGuarded = true;
+  #dueCheck: Promise<NodeJS.ErrnoException | undefined> | undefined;
   readonly #known = new Map<DirectoryName, Known>();
 
   /** Throws if a directory is missing. */
@@ -52,7 +53,14 @@ export class OwnDirectories {
    * The error for a call that must not be made now. Its code is that of a removed directory, so the server goes on to
    * inspect its files. Never rejects.
    */
-  async refusal(): Promise<NodeJS.ErrnoException | undefined> {
+  refusal(): Promise<NodeJS.ErrnoException | undefined> {
+    // A purge removes many files at once. Their calls share a check, which begins after the last of them has asked.
+    this.#dueCheck ??= Promise.resolve().then(() => this.#check());
+    return this.#dueCheck;
+  }
+
+  async #check(): Promise<NodeJS.ErrnoException | undefined> {
+    this.#dueCheck = undefined;
     try {
       const states = await Promise.all(DIRECTORIES.map((directory) => this.stateOf(directory)));
       const other = DIRECTORIES[states.findIndex((state) => state === "remounted" || state === "replaced")];
