@@ -71,6 +71,8 @@ export interface CallPoint {
   readonly process: string;
   readonly nth: number;
   readonly passes: string;
+  /** Delays the fault by this time. A healing in between cancels it. */
+  readonly after?: Millis;
 }
 
 export type ProtocolPoint = Exclude<When, { readonly at: Millis } | LogPoint | CallPoint>;
@@ -148,7 +150,10 @@ export function formatWhen(when: When): string {
   }
   if ("client" in when) return `as ${when.client}'s ${nth} write is ${when.write}`;
   if ("logs" in when) return `as ${when.process} logs "${when.logs}" for the ${nth} time`;
-  if ("passes" in when) return `as ${when.process} passes "${when.passes}" for the ${nth} time`;
+  if ("passes" in when) {
+    const moment = when.after === undefined ? "as" : `${when.after} ms after`;
+    return `${moment} ${when.process} passes "${when.passes}" for the ${nth} time`;
+  }
   if ("disk" in when) {
     return `after the ${nth} ${formatDiskOperation(when.disk, when.name)} on ${when.host}'s disk`;
   }

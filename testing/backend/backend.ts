@@ -70,6 +70,8 @@ export interface Backend {
   fork(purpose: string): Prng;
   strike(fault: Fault): void;
   arm(when: When, fault: Fault): void;
+  /** Injects the fault after `delay`, unless the faults heal first. */
+  strikeAfter(delay: Millis, fault: Fault): void;
   /** Ends all faults and starts every server that is down. */
   heal(): void;
   /** The committed nodes. Throws `TreeUnavailable` while no real server answers. */

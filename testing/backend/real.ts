@@ -207,6 +207,9 @@ export class RealBackend implements Backend {
   strike(fault: Fault): void {
     if (this.#isReal({ at: 0 }, fault)) outOfSimulation(() => this.ensemble.world.strike(fault));
   }
+  strikeAfter(delay: Millis, fault: Fault): void {
+    outOfSimulation(() => this.ensemble.world.after(delay, () => this.strike(fault)));
+  }
   arm(when: When, fault: Fault): void {
     // A commit is not visible from outside the server, so trigger the fault when the server sends the reply.
     const seen: When = "client" in when ? { ...when, write: "answered" } : when;

@@ -165,6 +165,9 @@ export class SimulatedBackend implements Backend {
   strike(fault: Fault): void {
     this.simulator.strike(fault);
   }
+  strikeAfter(delay: Millis, fault: Fault): void {
+    this.simulator.after(delay, () => this.strike(fault));
+  }
   arm(when: When, fault: Fault): void {
     this.simulator.arm({ when, fault });
   }

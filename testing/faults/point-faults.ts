@@ -66,7 +66,8 @@ const halfCut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: proces
 const lagAt = ({ longestSession, longestLag }: Site): Millis =>
   Math.max(LAG, Math.min(scaled(LAG, { sessionTimeout: longestSession }), longestLag));
 /** By then a client has returned to its server with a handshake, if all others refuse it. */
-const handshakeTime = ({ session }: Site): Millis => Math.min(Math.ceil(session! / 3), ROUND_OF_SERVERS);
+export const handshakeTime = ({ session }: Pick<Site, "session">): Millis =>
+  Math.min(Math.ceil(session! / 3), ROUND_OF_SERVERS);
 
 const followersOf = ({ servers, leader }: Site): string[] =>
   leader === undefined ? [] : servers.filter((server) => server !== leader);
@@ -98,7 +99,7 @@ const APACHE_FAULTS: Readonly<Record<string, PointFault>> = {
   "late-write": {
     kinds: ["block", "cut", "refuse"],
     weights: { request: 3 },
-    // The healing would not cancel the second cut.
+    // The healing would cancel the second cut.
     applies: (site) => site.isWrite && isAtApacheFollower(site) && handshakeTime(site) < site.timeLeft,
     records(site, backoff = 0) {
       // The client returns to the follower, loses that connection too, and then resumes its session elsewhere.

@@ -54,6 +54,6 @@ export interface RunSearch {
   readonly span?: Span | undefined;
   /** Called when a process reads a wall clock that a fault may set. `at` is the world's time. */
   readonly onWallReading?: (process: string, at: Millis) => void;
-  /** Returns the faults to inject at the point, or at a later time if their trigger says so. */
+  /** Returns the faults to inject at the point, or some time after it if their trigger says so. */
   readonly choose: (point: ProcessPoint, state: RunState) => readonly ScheduledFault[];
 }

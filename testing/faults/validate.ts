@@ -2,13 +2,13 @@
 import * as v from "valibot";
 import { FAULT_KINDS, faultSchema, scheduledFaultSchema } from "../../sim/faults/table.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
-import { count, exactly, text } from "../../sim/base/schema.ts";
+import { count, exactly, millis, text } from "../../sim/base/schema.ts";
 import type { Schema } from "../../sim/base/schema.ts";
 import type { PlannedFault } from "./faults.ts";
 import { warnOnce } from "../../core/base/warnings.ts";
 
 const FAULT_AT_CALL: Schema<ScheduledFault> = exactly({
-  when: exactly({ process: text, nth: count, passes: text }),
+  when: exactly({ process: text, nth: count, passes: text, after: v.exactOptional(millis) }),
   fault: faultSchema,
 });
 /** A scheduled fault, which may be `optional`. Its trigger may also be `passes`: the nth time that a process makes a given call. */

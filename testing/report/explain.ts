@@ -39,11 +39,16 @@ export interface FailedTest {
 }
 
 /** Prints the timeline of a saved run, or throws it if the run still fails. */
-export async function replay(name: string, plan: RunPlan & SavedRun, body: Body): Promise<RunCoverage> {
+export async function replay(
+  name: string,
+  plan: RunPlan & SavedRun,
+  body: Body,
+  ...observers: readonly RunObserver[]
+): Promise<RunCoverage> {
   const recorder = new Recorder(true);
   const latencies = isOfOtherBuild(plan) ? await findLatencySeed(plan, body) : undefined;
   const exact = { ...plan, latencies };
-  const outcome = await runOnce(exact, body, recorder, ...(await debugging(exact, body)));
+  const outcome = await runOnce(exact, body, recorder, ...observers, ...(await debugging(exact, body)));
   const { violation, coverage } = outcome;
   if (latencies !== undefined) coverage.warnings.raise("other-latencies", {});
   if (isPrecondition(violation?.error)) throw violation!.error;

@@ -24,7 +24,7 @@ export interface SavedRun {
   /**
    * Absent in format 1, whose runs did not wait for daemons. Before format 3, runs removed no containers; before 4, they
    * had `earlierTcp`; before 5, `delaysFailover`. Before 6, a `backup` did not set the clock. Before 7, runs had
-   * `answersUnconfirmed` and `earlierQuotas`.
+   * `answersUnconfirmed` and `earlierQuotas`. Before 8, the second cut of a `late-write` had a fixed time.
    */
   readonly version?: number | undefined;
   /** The generated values, serialized by V8, in base64. */
@@ -54,7 +54,7 @@ export interface SavedRun {
 }
 
 const DIRECTORY = ".vivarium";
-const FORMAT_VERSION = 7;
+const FORMAT_VERSION = 8;
 const SCHEMA = exactly({
   version: v.optional(v.pipe(whole, v.maxValue(FORMAT_VERSION, "the file needs a newer Vivarium"))),
   failure: v.exactOptional(exactly({ build: text, what: text, at: millis, hash: text })),

@@ -5,7 +5,6 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import { faultAt } from "../../sim/faults/records.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import { longestLagOf } from "../backend/server-settings.ts";
@@ -21,6 +20,7 @@ import {
 } from "../faults/faults.ts";
 import type { Passed } from "../runtime/points.ts";
 import { TEST } from "../process/simulated-process.ts";
+import { isAtCall } from "../triggers/triggers.ts";
 import type { Runner } from "../world/runner.ts";
 import { drawEveryday } from "../faults/everyday.ts";
 import type { Site } from "../faults/point-faults.ts";
@@ -128,7 +128,7 @@ function injectAtPoints(
       expiries,
       scheduleOf: (name, lasts) => [
         ...faultsAt(site, name, lasts).map((fault) => ({ when, fault })),
-        ...sequelsAt(site, name).map(({ after, fault }) => faultAt(from + point.at + after, fault)),
+        ...sequelsAt(site, name).map(({ after, fault }) => ({ when: { ...when, after }, fault })),
       ],
     };
     const recovery = runner.now < runner.calls.placedUntil ? "recovering" : "recovered";
@@ -136,8 +136,7 @@ function injectAtPoints(
     if (placed.some(({ fault }) => fault.kind === "crash" || ("lasts" in fault && fault.lasts > point.session)))
       cutOffAt.set(point.process, point.at);
     schedule.push(...placed);
-    for (const sequel of placed.filter((one) => "at" in one.when)) runner.schedule(sequel, true);
-    return placed.filter((one) => "passes" in one.when).map(({ fault }) => fault);
+    return placed.filter(isAtCall);
   });
 }
 

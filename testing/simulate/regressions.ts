@@ -10,6 +10,7 @@ import { findLatencySeed, replay } from "../report/explain.ts";
 import type { SavedRun } from "../report/saved-run.ts";
 import { decodeValues, isOfOtherBuild, isOfWarning, readRun } from "../report/saved-run.ts";
 import { SimulationError } from "../report/simulation-error.ts";
+import { watchTimedCuts } from "../report/timed-cuts.ts";
 import type { Body, Outcome } from "../run/run.ts";
 import type { RunPlan } from "../state/plan.ts";
 import { runOnce } from "../run/run.ts";
@@ -121,10 +122,12 @@ export async function runRegression<Values>(
   const { file, saved } = regression;
   const fixed = planOf(plan, saved);
   const body = await bodyOf({ ...plan, seed: saved.seed }, subject, saved);
-  const { violation, coverage } = await runOnce(fixed, body, muted()).catch((error: unknown) => {
-    // The file may name a host that the test no longer has.
-    throw error instanceof RangeError ? new RangeError(`${file}: ${error.message}`, { cause: error }) : error;
-  });
+  const { violation, coverage } = await runOnce(fixed, body, muted(), ...watchTimedCuts(file, saved)).catch(
+    (error: unknown) => {
+      // The file may name a host that the test no longer has.
+      throw error instanceof RangeError ? new RangeError(`${file}: ${error.message}`, { cause: error }) : error;
+    },
+  );
   const fails =
     violation !== undefined || (isOfOtherBuild(saved) && (await findLatencySeed(fixed, body)) !== undefined);
   if (fails) {

@@ -31,6 +31,7 @@ import type { ValueSource } from "../search/values.ts";
 import { runsNear } from "../search/nearby.ts";
 import { replay } from "../report/explain.ts";
 import { readRun } from "../report/saved-run.ts";
+import { watchTimedCuts } from "../report/timed-cuts.ts";
 import type { Body } from "../run/run.ts";
 import type { RunPlan } from "../state/plan.ts";
 import { keepDate } from "../runtime/globals.ts";
@@ -203,8 +204,9 @@ async function runValidated<Values>(
     return finish(false);
   }
   if (replayed !== undefined) {
-    const { saved } = replayed;
-    const run = await replay(name, planOf(plan, saved), await bodyOf({ ...plan, seed: saved.seed }, subject, saved));
+    const { file, saved } = replayed;
+    const savedBody = await bodyOf({ ...plan, seed: saved.seed }, subject, saved);
+    const run = await replay(name, planOf(plan, saved), savedBody, ...watchTimedCuts(file, saved));
     const [outdated] = intended.filter([describeUnstruck(replayed, run)]);
     run.warnings.add(outdated);
     coverage.add(run);

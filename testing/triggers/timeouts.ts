@@ -89,7 +89,8 @@ export class Timeouts {
         runner.coverage.timing.outageEnds(runner.now + fault.lasts);
         if (when.passes.startsWith(MODULE_TIMER)) this.moduleOutage = when;
       }
-      runner.testActor.later(() => runner.strike(fault));
+      if (when.after === undefined) runner.testActor.later(() => runner.strike(fault));
+      else runner.backend.strikeAfter(when.after, fault);
     }
   }
 }

@@ -4,7 +4,7 @@
  * `passes`.
  */
 import type { Millis } from "../../core/actor.ts";
-import type { Fault } from "../../sim/faults/table.ts";
+import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { SERVER_ROLES, serversInRole } from "../../sim/faults/roles.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Passed } from "../runtime/points.ts";
@@ -12,10 +12,19 @@ import { kindOfText } from "../runtime/points.ts";
 import type { RunView } from "../state/run-view.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
 
-/** Chooses the faults to inject at a point. `when` is the trigger that identifies the point in a replay. */
-export type Placer = (when: CallPoint, passed: Passed) => readonly Fault[];
+export interface FaultAtCall {
+  readonly when: CallPoint;
+  readonly fault: Fault;
+}
 
-const NONE: readonly Fault[] = [];
+export function isAtCall(scheduled: ScheduledFault): scheduled is FaultAtCall {
+  return "passes" in scheduled.when;
+}
+
+/** Chooses the faults to inject at a point. `when` is the trigger that identifies the point in a replay. */
+export type Placer = (when: CallPoint, passed: Passed) => readonly FaultAtCall[];
+
+const NONE: readonly FaultAtCall[] = [];
 /** The time allowed for recovery after a fault has ended. */
 const RECOVERY: Millis = 300;
 /** Bounds the suggestions for a trigger that never fires. */
@@ -27,7 +36,7 @@ export class CallTriggers {
   readonly #runner: Run;
   #placedUntil: Millis = 0;
   #placer: Placer | undefined;
-  #waiting: { readonly when: CallPoint; readonly fault: Fault; left: number }[] = [];
+  #waiting: (FaultAtCall & { left: number })[] = [];
   readonly #counts = new Map<string, number>();
 
   constructor(runner: Run) {
@@ -53,12 +62,18 @@ export class CallTriggers {
   /** Injects the faults that are due at this point. Returns true if the data that has just arrived is lost. */
   reached(process: string, passed: Passed): boolean {
     const runner = this.#runner;
-    const due = this.#due(process, passed);
-    if (due.length === 0) return false;
-    for (const fault of due.filter((one) => runner.coverage.generated.has(one))) {
+    const triggered = this.#due(process, passed);
+    if (triggered.length === 0) return false;
+    for (const { when, fault } of triggered.filter((one) => runner.coverage.generated.has(one.fault))) {
       const lasts = "lasts" in fault ? fault.lasts : "down" in fault ? fault.down : 0;
-      this.#placedUntil = Math.max(this.#placedUntil, runner.now + lasts + runner.scaled(RECOVERY));
+      const endsAt = runner.now + (when.after ?? 0) + lasts;
+      this.#placedUntil = Math.max(this.#placedUntil, endsAt + runner.scaled(RECOVERY));
       runner.coverage.placed++;
+    }
+    const due: Fault[] = [];
+    for (const { when, fault } of triggered) {
+      if (when.after === undefined) due.push(fault);
+      else runner.backend.strikeAfter(when.after, fault);
     }
     const strike = (): void => due.forEach((fault) => runner.strike(fault));
     // A ZooKeeper call's point is reached inside an event of the host, which no fault may interrupt.
@@ -78,21 +93,21 @@ export class CallTriggers {
     return serversInRole(name, servers, leader, (server) => server !== leader).some((server) => server === peer);
   }
 
-  #due(process: string, passed: Passed): readonly Fault[] {
+  #due(process: string, passed: Passed): readonly FaultAtCall[] {
     if (this.#placer === undefined && this.#waiting.length === 0) return NONE;
     const passes = kindOfText(passed.text);
     const kinds = this.#runner.coverage.passed.of(process);
     if (this.#waiting.length > 0 && kinds.size < KINDS_MAX) kinds.add(passes);
-    const due = this.#waiting
-      .filter((one) => one.when.process === process && one.when.passes === passes && --one.left === 0)
-      .map(({ fault }) => fault);
+    const due = this.#waiting.filter(
+      (one) => one.when.process === process && one.when.passes === passes && --one.left === 0,
+    );
     if (due.length > 0) this.#waiting = this.#waiting.filter(({ left }) => left > 0);
     if (this.#placer === undefined) return due;
     const key = `${process}\0${passes}`;
     const nth = (this.#counts.get(key) ?? 0) + 1;
     this.#counts.set(key, nth);
     const placed = this.#placer({ process, nth, passes }, passed);
-    for (const fault of placed) this.#runner.coverage.generated.add(fault);
+    for (const { fault } of placed) this.#runner.coverage.generated.add(fault);
     return [...due, ...placed];
   }
 }

@@ -217,6 +217,8 @@ export const WARNINGS = {
       "Then run the test again."],
     "replay-of-other-test": ['<file> is a run of "<test>". This is "<name>": not replaying it.',
       'If the test was renamed, change "test" in the file.'],
+    "outdated-cut": ["<file> may no longer test its late write: it cuts the connection of <name> at <cutAt> ms, but the write now comes at <calledAt> ms.",
+      'In the file, replace {"at":<cutAt>} with <trigger>.'],
     "session-outlasts-period": ["A faultPeriod of <period> ms is too short for a session of <granted> ms to expire, so no run tests that.",
       "Set faultPeriod: <needed>, which still leaves out the long outage, or shorten the session."],
     "session-outlasts-any-period": ["A faultPeriod of <period> ms is too short for a session of <granted> ms to expire, so no run tests that.",
