@@ -52,7 +52,7 @@ interface Sequel {
 /** How long a crashed process stays down: so briefly that its old session is still open after the restart. */
 const RESTART: Millis = 50;
 /** The least delay of a lagging follower, and that for the default session. */
-const LAG: Millis = 350;
+export const LAG: Millis = 350;
 /** Covers the random delays of a client before two attempts to connect. */
 const RECONNECT_DELAYS: Millis = 320;
 /** The time for a client to try all servers. Libraries wait for up to a second between two rounds. */
@@ -63,7 +63,7 @@ const cut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, t
 /** Long enough for the session to expire and a successor to make progress. */
 const pastExpiry = ({ session, longestSession }: Site): Millis => Math.ceil((session ?? longestSession) * 1.25) + 700;
 const halfCut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, to: peer!, how: "half" });
-const lagAt = ({ longestSession, longestLag }: Site): Millis =>
+export const lagAt = ({ longestSession, longestLag }: Site): Millis =>
   Math.max(LAG, Math.min(scaled(LAG, { sessionTimeout: longestSession }), longestLag));
 /** By then a client has returned to its server with a handshake, if all others refuse it. */
 export const handshakeTime = ({ session }: Pick<Site, "session">): Millis =>
@@ -161,28 +161,28 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
     kinds: ["slow"],
     weights: { written: 1, read: 1, send: 1, arrival: 1, step: 1 },
     applies: ({ leader, servers, longestSession }) => leader !== undefined && servers.length > 2 && longestSession > 0,
-    records(site) {
+    records(site, by = lagAt(site)) {
       const { leader, peer, longestSession } = site;
       const followers = followersOf(site);
       const to = followers.find((server) => server === peer) ?? followers[0]!;
-      return [{ kind: "slow", from: leader!, to, by: lagAt(site), lasts: longestSession }];
+      return [{ kind: "slow", from: leader!, to, by, lasts: longestSession }];
     },
   },
   "lagging-reader": {
     kinds: ["slow"],
     weights: { request: 3 },
     applies: (site) => site.isWrite && site.servers.length > 2 && readersServer(site) !== undefined,
-    records: (site) => [
-      { kind: "slow", from: site.leader!, to: readersServer(site)!, by: lagAt(site), lasts: site.longestSession },
+    records: (site, by = lagAt(site)) => [
+      { kind: "slow", from: site.leader!, to: readersServer(site)!, by, lasts: site.longestSession },
     ],
   },
   "uncommitted-write": {
     kinds: ["cut", "slow"],
     weights: { request: 3 },
     applies: (site) => site.isWrite && hasSession(site) && followersOf(site).length > 0,
-    records(site) {
+    records(site, lag = lagAt(site)) {
       // The client must have time to resume its session at a follower, which has to ask the leader.
-      const by = Math.min(lagAt(site), Math.ceil(site.session! / 4));
+      const by = Math.min(lag, Math.ceil(site.session! / 4));
       const late = followersOf(site).map((to): Fault => ({ kind: "slow", from: site.leader!, to, by, lasts: 2 * by }));
       // Unlike a reset at both ends, this lets the request arrive.
       return [...late, halfCut(site)];
@@ -199,6 +199,8 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
   ...APACHE_FAULTS,
 };
 const ROWS = Object.entries(POINT_FAULTS);
+/** The faults that delay a follower. The duration that the search chooses for them is the lag. */
+export const LAG_FAULT_NAMES: readonly string[] = ["uncommitted-write", "lagging-reader", "lagging-server"];
 
 /** The ways to delay a process at a point. While only its messages are late, its timers go on. */
 const DELAYS: Readonly<Record<string, PointFault>> = {

@@ -17,6 +17,8 @@ export interface ProcessPoint extends FaultPoint, Pick<Passed, "type"> {
   readonly session: Millis;
   /** The process has created an ephemeral node, or may have in a multi. */
   readonly hasEphemeral: boolean;
+  /** By how much a follower lags, unless the search chooses a duration. */
+  readonly lag: Millis;
   /** The names of the ways to delay the process here. */
   readonly delays: readonly string[];
   /** By when the sessions that the faults of this run end will have expired. */

@@ -24,7 +24,7 @@ import { isAtCall } from "../triggers/triggers.ts";
 import type { Runner } from "../world/runner.ts";
 import { drawEveryday } from "../faults/everyday.ts";
 import type { Site } from "../faults/point-faults.ts";
-import { delayNamesAt, faultNamesAt, faultsAt, sequelsAt } from "../faults/point-faults.ts";
+import { delayNamesAt, faultNamesAt, faultsAt, lagAt, sequelsAt } from "../faults/point-faults.ts";
 import type { ProcessPoint, RunSearch } from "../faults/run-search.ts";
 
 /** Servers expire sessions at their next tick. */
@@ -125,6 +125,7 @@ function injectAtPoints(
       session: site.session ?? (site.longestSession || runner.scaled(DEFAULT_SESSION)),
       delays: delayNamesAt(site, allowed),
       hasEphemeral: owners.has(when.process),
+      lag: lagAt(site),
       expiries,
       scheduleOf: (name, lasts) => [
         ...faultsAt(site, name, lasts).map((fault) => ({ when, fault })),

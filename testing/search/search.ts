@@ -27,6 +27,7 @@ import { RunWarnings } from "../warnings/collect.ts";
 import { ApacheTargets } from "./apache-targets.ts";
 import { planEnsembleOutages } from "./ensemble-outages.ts";
 import type { Limits } from "./ensemble-outages.ts";
+import { ShortLags } from "./short-lags.ts";
 import { UnfencedWrites } from "./unfenced-writes.ts";
 
 /** What distinguishes a run from the others of its test. */
@@ -73,6 +74,8 @@ const PROBE_EVERY = 2 * STRATEGIES.length;
 const ROUND = 100;
 /** With `target: "apache"`, one run in this many has one of its faults. Each strategy gives up the same share. */
 const APACHE_EVERY = 5;
+/** Where the lag of a follower is long, one run in this many has a short one. */
+const SHORT_LAG_EVERY = 10;
 /** The share of a round of runs after which `points` gives every second run to a pause that may show an unfenced write. */
 const UNFENCED_FROM = 1 / 3;
 
@@ -92,6 +95,7 @@ export class Search {
   readonly #passedFresh: ProcessPoint[] = [];
   readonly #apacheTargets = new ApacheTargets();
   readonly #unfencedWrites = new UnfencedWrites();
+  readonly #shortLags = new ShortLags();
   #latePointRuns = 0;
   #clock: ClockSteps | undefined;
   #clockSteps = 0;
@@ -188,6 +192,8 @@ export class Search {
     // Without `target: "apache"`, no point has those faults.
     const forApache = nth % APACHE_EVERY === 2 ? this.#apacheTargets.take() : undefined;
     if (forApache !== undefined) return forApache;
+    const shortLag = (nth + 1) % SHORT_LAG_EVERY === 0 ? this.#shortLags.take() : undefined;
+    if (shortLag !== undefined) return shortLag;
     const isLate = strategy === "points" && nth >= UNFENCED_FROM * Math.min(this.#options.count, ROUND);
     return isLate && this.#latePointRuns++ % 2 === 0 ? this.#unfencedWrites.take() : undefined;
   }
@@ -291,6 +297,7 @@ export class Search {
     for (const point of this.#passedFresh.splice(0)) {
       this.#apacheTargets.add(seed, point);
       this.#unfencedWrites.add(seed, point);
+      this.#shortLags.add(seed, point);
     }
     this.#horizon.learn(outcome.coverage.timing);
     if (this.#options.kinds.includes("partition")) this.#outages.learn(seed, outcome, this.#horizon.period);
