@@ -68,12 +68,16 @@ function undecided(runner: Runner, failure: Failure): Warning {
   const place = placeOf(failure);
   const { key, quotes, ...facts } =
     source.kind === "process" ? describeProcess(source.actor.name, what, place) : describeCheck(failure);
-  return {
-    ...warning("undecided", { ...facts, place, ended: describeEnd(runner) }, `undecided ${key}`),
+  const wordedAs = (id: "undecided" | "undecided-earlier-write"): Warning => ({
+    ...warning(id, { ...facts, place, ended: describeEnd(runner) }, `undecided ${key}`),
     quotes,
     stop: { property, what, at },
     formerly: formerWordingsOf(runner, failure),
-  };
+  });
+  const slip = wordedAs("undecided");
+  if (runner.plan.isAddedOutage !== true) return slip;
+  // An entry of `intended` that silences the slip silences the notice too.
+  return { ...wordedAs("undecided-earlier-write"), formerly: [slip, ...formerWordingsOf(runner, failure)] };
 }
 
 function describeProcess(name: string, what: string, place: string | undefined): Described {

@@ -20,16 +20,24 @@ export interface Limits {
   readonly isPeriodSet: boolean;
 }
 
+export interface EnsembleOutage {
+  readonly faults: Schedule;
+  /** The kind of write that it loses, unless that is the last write. */
+  readonly earlierWrite?: string;
+}
+
 /** The most promising first. `passed`: the points of a run without faults. */
-export function planEnsembleOutages(passed: readonly ProcessPoint[], limits: Limits): Schedule[] {
+export function planEnsembleOutages(passed: readonly ProcessPoint[], limits: Limits): EnsembleOutage[] {
   const { kinds } = limits;
   const points = passed.filter(({ process }) => process !== TEST);
   const mayBeLong = kinds.includes("partition") || kinds.includes("crash");
   const atWrites = mayBeLong ? outagesThatLoseWrites(points, limits) : [];
-  const long = mayBeLong ? [...outagesAtCalls(points, limits), ...atWrites.slice(0, 1)] : [];
+  const atLastWrite = atWrites.slice(0, 1).map(({ faults }) => faults);
+  const long = mayBeLong ? [...outagesAtCalls(points, limits), ...atLastWrite] : [];
   const restarts = kinds.includes("crash") && kinds.includes("cut") ? restartsAtWrites(points) : [];
   const alternating = long.flatMap((one, i) => [one, ...restarts.slice(i, i + 1)]);
-  return [...alternating, ...restarts.slice(long.length), ...atWrites.slice(1)];
+  const first = [...alternating, ...restarts.slice(long.length)].map((faults) => ({ faults }));
+  return [...first, ...atWrites.slice(1)];
 }
 
 /** The long outage at a trigger, and the time by which it must begin to fit into the period. */
@@ -65,14 +73,17 @@ function outagesAtCalls(points: readonly ProcessPoint[], limits: Limits): Schedu
  * At the last write of each kind that stores something, the latest first, or else at the last write. A request that has
  * been sent still arrives, so only a cut keeps it from the servers.
  */
-function outagesThatLoseWrites(points: readonly ProcessPoint[], limits: Limits): Schedule[] {
+function outagesThatLoseWrites(points: readonly ProcessPoint[], limits: Limits): EnsembleOutage[] {
   const { outageAt, latest } = longOutageFor(points, limits);
   const writes = points.filter(
     ({ call, faults, at }) => call?.isWrite && faults.includes("lost-request") && at < latest,
   );
   const lasting = lastOfKinds(writes.filter(({ call }) => call?.isLasting)).sort((a, b) => b.at - a.at);
   const chosen = lasting.length > 0 ? lasting : writes.slice(-1);
-  return chosen.map((write) => [...write.scheduleOf("lost-request"), outageAt(write.when)]);
+  return chosen.map((write) => ({
+    faults: [...write.scheduleOf("lost-request"), outageAt(write.when)],
+    earlierWrite: write.kind,
+  }));
 }
 
 function lastOfKinds(points: readonly ProcessPoint[]): ProcessPoint[] {

@@ -18,6 +18,8 @@ import { Delays } from "./delays.ts";
 import type { Placement } from "./exhaustive.ts";
 import { DEPTH_MAX, Placements } from "./exhaustive.ts";
 import { Horizon } from "./horizon.ts";
+import type { Shares } from "./outage-runs.ts";
+import { OutageRuns, ROUND } from "./outage-runs.ts";
 import { Outages } from "./outages.ts";
 import { keepsSession } from "../faults/point-faults.ts";
 import type { Race } from "./races.ts";
@@ -26,19 +28,17 @@ import type { ProcessPoint, RunSearch, Target } from "../faults/run-search.ts";
 import { RunWarnings } from "../warnings/collect.ts";
 import { ApacheTargets } from "./apache-targets.ts";
 import { planEnsembleOutages } from "./ensemble-outages.ts";
-import type { Limits } from "./ensemble-outages.ts";
+import type { EnsembleOutage, Limits } from "./ensemble-outages.ts";
 import { ShortLags } from "./short-lags.ts";
 import { UnfencedWrites } from "./unfenced-writes.ts";
 
 /** What distinguishes a run from the others of its test. */
-export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "learnedPeriod">;
+export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "learnedPeriod" | "isAddedOutage">;
 type Runs<Result = void> = Generator<NextRun, Result, Outcome>;
 
-export interface SearchOptions extends Limits {
-  /** The first seed, the distance between two, and their number. */
+export interface SearchOptions extends Limits, Shares {
+  /** The first seed. The next is `step` higher. */
   readonly first: number;
-  readonly step: number;
-  readonly count: number;
   /** The real time for the search is used up. */
   readonly isOutOfTime: () => boolean;
   readonly isGenerated: boolean;
@@ -70,8 +70,6 @@ const STRATEGIES = [
 type Strategy = (typeof STRATEGIES)[number];
 /** What the code does may depend on the seed, so the probe is repeated. */
 const PROBE_EVERY = 2 * STRATEGIES.length;
-/** Outages of the ensemble are slow, so they come last in each hundred runs, and get a twelfth of them. */
-const ROUND = 100;
 /** With `target: "apache"`, one run in this many has one of its faults. Each strategy gives up the same share. */
 const APACHE_EVERY = 5;
 /** Where the lag of a follower is long, one run in this many has a short one. */
@@ -100,7 +98,9 @@ export class Search {
   #clock: ClockSteps | undefined;
   #clockSteps = 0;
   #everydayEvents = 0;
-  #ensembleOutages: NextRun[] = [];
+  readonly #outageRuns: OutageRuns;
+  /** The run that the planned outages of the ensemble repeat. */
+  #withoutOutage: NextRun = { seed: 0 };
   #isComplete = false;
   #isOutOfTime = false;
 
@@ -111,6 +111,7 @@ export class Search {
     this.#delays = new Delays(new Prng(first).fork("delays"));
     this.#races = new RaceQueue(new Prng(first).fork("races"));
     this.#outages = new Outages(period, isPeriodSet, isExhaustive ? Infinity : count);
+    this.#outageRuns = new OutageRuns(options);
     this.#horizon = new Horizon(period, !isPeriodSet && (isExhaustive || count >= PLANNED_FROM));
   }
 
@@ -139,23 +140,21 @@ export class Search {
     // A late timer may be that same timeout, and its advice is the same.
     const warning = this.#outages.warning(this.#isOutOfTime ? "raise runFor" : "use more runs");
     this.warnings.add(this.#horizon.lateTimer(false) ?? warning);
+    this.warnings.add(this.#outageRuns.describeLeftOut(this.#isOutOfTime ? "runFor" : "runs"));
   }
 
   *#sample(): Runs {
     const { first, step, count, isGenerated, needsEverySeed } = this.#options;
     const repeats = count >= PLANNED_FROM && !needsEverySeed;
-    const round = Math.min(count, ROUND);
-    const outagesFrom = round - 1 - Math.round(round / 12);
     let firstHash: number | undefined;
     for (let nth = 0; nth < (repeats ? count - 1 : count); nth++) {
       if (nth > 0 && this.#endsByTime()) {
         if (nth < PLANNED_FROM) return;
         break;
       }
-      if (nth % round === outagesFrom && this.#ensembleOutages.length === 0)
-        this.#ensembleOutages = this.#planOutages();
-      if (nth % round >= outagesFrom && this.#ensembleOutages.length > 0) {
-        yield this.#ensembleOutages.shift()!;
+      const outage = this.#outageRuns.take(nth, () => this.#planOutages());
+      if (outage !== undefined) {
+        yield { ...this.#withoutOutage, faults: outage.faults, isAddedOutage: outage.turn === "added" };
         continue;
       }
       const seed = first + nth * step;
@@ -246,10 +245,10 @@ export class Search {
     return { seed, search: { draws: "nothing", choose } };
   }
 
-  #planOutages(): NextRun[] {
+  #planOutages(): EnsembleOutage[] {
     const { points, again } = this.#probed;
-    const run = { seed: again.seed, drawn: true, ...this.#lasting() };
-    return planEnsembleOutages(points, this.#options).map((faults) => ({ ...run, faults }));
+    this.#withoutOutage = { seed: again.seed, drawn: true, ...this.#lasting() };
+    return planEnsembleOutages(points, this.#options);
   }
 
   /** Crashes a process that owns an ephemeral node, restarts it late, and delays its calls or another process's. */
@@ -338,7 +337,7 @@ export class Search {
     const needed = queue.length + probes + this.#outages.pending;
     const mayNeedMore = runs - probes < queue.length;
     for (; runs < needed && mayGoOn(); runs++) yield* this.#outages.run(this.#lasting());
-    for (const run of this.#planOutages()) if (mayGoOn()) yield (runs++, run);
+    for (const { faults } of this.#planOutages()) if (mayGoOn()) yield (runs++, { ...this.#withoutOutage, faults });
     this.#isComplete = needed <= runs && !this.#horizon.needsProbe;
 
     if (missed > 0) {

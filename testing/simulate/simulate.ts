@@ -232,10 +232,12 @@ async function runValidated<Values>(
 
   const period = plan.faultPeriod ?? plan.troubleFor;
   const isGenerated = isDrawn(plan.faults);
+  const countFor = (all: number): number => shareOf(all - examples.length);
   const search = new Search({
     first: from + nth - 1,
     step: of,
-    count: shareOf((limit ?? runs) - examples.length),
+    count: countFor(limit ?? runs),
+    countFor,
     isOutOfTime,
     isGenerated,
     kinds: plan.faults ?? CLIENT_FAULTS,

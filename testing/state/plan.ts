@@ -23,7 +23,8 @@ export interface RunOptions extends Pick<BackendOptions, "servers" | "target" | 
    * - Rolling restarts of the servers, and the restart of a process just before its old session expires.
    * - The long outage (`partition` or `crash`), of 62 s and two session timeouts. With 54 runs or more, it is tried at
    *   the start, in the middle and at the end of the work. With 78 runs or more and `cut`, it also loses the last write
-   *   that does more than to take or release an ephemeral node.
+   *   that does more than to take or release an ephemeral node. With 100 runs or more, up to three further outages in
+   *   each hundred lose earlier kinds of write, and a notice names those that are left out.
    * - A pause past the session, as the only fault, when a process that has an ephemeral node is about to call another
    *   process, use a file or log a line. It shows a write without a fencing token.
    * - A restart of all servers (`crash` and `cut`), for 1.5 session timeouts, at a write whose reply is lost.
@@ -79,6 +80,8 @@ export interface RunPlan extends RunOptions, BackendOptions {
   readonly fatalError?: string | undefined;
   /** The failure that a warning or another build has saved. The test has asked for that run, so the failure counts. */
   readonly recorded?: { readonly property: string; readonly at: Millis } | undefined;
+  /** The search has added this run to lose an earlier write. An undecided failure in it is only a notice. */
+  readonly isAddedOutage?: boolean;
   readonly search?: RunSearch | undefined;
   /** Surrounds every run, also those that shrink or repeat a failure. */
   readonly around?: (<Result>(run: () => Promise<Result>) => Promise<Result>) | undefined;

@@ -67,7 +67,7 @@ export class TestWarnings {
     const outranksNotice = kept?.first.level === "notice" && one.level !== "notice";
     if ((kept !== undefined && !outranksNotice) || (lacksPlace && this.#silenced.has(key))) return;
     const replay = stop && save && this.all.filter(isSlip).length < SLIPS_MAX ? [save(stop)] : [];
-    this.#kept.set(key, { first: one, replay, quotes });
+    this.#kept.set(key, { first: one, replay, quotes: kept?.quotes ?? quotes });
   }
   get all(): Warning[] {
     return Array.from(this.#kept.values(), (kept) => this.#withAdvice(kept)).filter(
@@ -76,12 +76,13 @@ export class TestWarnings {
   }
 
   #withAdvice({ first, replay, quotes }: Kept): Warning {
-    if (!isSlip(first)) return first;
-    const lines =
-      quotes.length === 0
-        ? [`${first.text} ${DECLARE}`]
-        : [first.text, ...describeAnswers(quotes, this.#intended.entries)];
-    return { ...first, text: [...lines, ...replay].join("\n") };
+    return { ...first, text: [...this.#linesOf(first, quotes), ...replay].join("\n") };
+  }
+
+  #linesOf(first: Warning, quotes: readonly Quotes[]): string[] {
+    if (!isSlip(first)) return [first.text];
+    if (quotes.length === 0) return [`${first.text} ${DECLARE}`];
+    return [first.text, ...describeAnswers(quotes, this.#intended.entries)];
   }
 }
 

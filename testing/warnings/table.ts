@@ -211,6 +211,10 @@ export const WARNINGS = {
   notice: {
     "gave-up": ["<name> gave up in an outage of ZooKeeper: <error>. That run <ended>.",
       "Let it wait longer[, pass <restartAfter> to world.process], or limit outages with <faultPeriod>.[ If that error is a check of your test, this may be a bug: call <report> there, which always fails the test.]"],
+    "undecided-earlier-write": ["Undecided: <failure>[, at <place>]. <subject> failed in a long outage of ZooKeeper that lost an earlier write, and that run <ended>. This may be a bug, or your code may give up by design.",
+      "Replay the run to decide. If it is a bug, copy its file into your project, and name the copy in the option regressions. Otherwise quote a part of this notice in the option intended."],
+    "writes-left-out": ["No long outage began by losing <writes>[, nor <more> more].",
+      "To lose each kind of write, set runs: <needed>[, and raise <runFor>]."],
     "intended-unused": ["The entry <entry> of the option intended has silenced nothing.",
       "If its warning is gone, remove the entry."],
     "more-warnings": ["<count> will show once these are resolved.",
