@@ -19,6 +19,7 @@ import { compareWithSaved, isOfOtherBuild, failureOf, pathOf, saveRun } from "./
 import type { SavedRun } from "./saved-run.ts";
 import { selfCheck } from "./self-check.ts";
 import { SimulationError } from "./simulation-error.ts";
+import type { Owners } from "../state/expiry-room.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
 
 const LATENCY_SEEDS = 20;
@@ -36,6 +37,8 @@ export interface FailedTest {
   readonly isRepeated: boolean;
   /** The files of the test's regressions, which the saved run must not replace. */
   readonly keep: readonly string[];
+  /** Those of all its runs. */
+  readonly owners: Owners;
 }
 
 /** Prints the timeline of a saved run, or throws it if the run still fails. */
@@ -84,7 +87,7 @@ export async function explain(
   plan: RunPlan,
   body: Body,
   failed: Outcome,
-  { name, test, notes, values, isRepeated, keep }: FailedTest,
+  { name, test, notes, values, isRepeated, keep, owners }: FailedTest,
 ): Promise<SimulationError> {
   const recorder = new Recorder();
   const again = await runOnce(plan, body, recorder, selfCheck(true), ...(await debugging(plan, body)));
@@ -97,7 +100,7 @@ export async function explain(
     headlineOf(violation),
     ...findings,
     ...describeTarget(plan),
-    ...describeOutages(plan, failed),
+    ...describeOutages(plan, failed, owners),
     ...adviceFor(violation, failed.coverage.supervised),
   ];
   if (!isSame || again.hash !== failed.hash) {

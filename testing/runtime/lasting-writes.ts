@@ -12,7 +12,6 @@ const CONTAINER_FLAGS = 4;
 interface WriteEffect {
   /** It would outlast the session. */
   readonly isLasting: boolean;
-  /** Not set for a multi. */
   readonly createsEphemeral?: boolean;
 }
 
@@ -31,7 +30,11 @@ export class LastingWrites {
     }
     if (type === OpCode.delete) return { isLasting: this.#isLasting({ type, request: readDeleteRequest(reader) }) };
     if (body !== "multi") return { isLasting: true };
-    return { isLasting: (readMultiRequest(reader) ?? []).map((op) => this.#isLasting(op)).includes(true) };
+    const ops = readMultiRequest(reader) ?? [];
+    return {
+      isLasting: ops.map((op) => this.#isLasting(op)).includes(true),
+      createsEphemeral: ops.some(({ request }) => "flags" in request && EPHEMERAL_FLAGS.includes(request.flags)),
+    };
   }
 
   #isLasting(op: MultiOp): boolean {

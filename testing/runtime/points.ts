@@ -36,6 +36,8 @@ export interface Passed {
     /** The write does more than to create, check or delete an ephemeral node of the process. */
     readonly isLasting?: boolean;
     /** The reply says that an ephemeral node was created. */
+    readonly createsEphemeral?: boolean;
+    /** The same, and not by a multi. */
     readonly isEphemeral?: boolean;
   };
 }

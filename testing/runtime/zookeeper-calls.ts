@@ -135,12 +135,10 @@ export class ZooKeeperCalls {
         replies.set(xid, { type: call.isWrite ? "written" : "read", text: `${REPLY_TO}${text}`, peer, call });
         this.#onPoint({ type: "request", text, peer, call });
       },
-      reply: ({ xid, err }) => {
+      reply: ({ xid, err }, body) => {
         const point = replies.get(xid);
         if (point !== undefined) this.#waitsSince = this.#now();
-        const isEphemeral = ephemerals.delete(xid) && err === 0;
-        if (isEphemeral) this.#ephemerals.add(point!.call!.path);
-        arrives(isEphemeral ? { ...point!, call: { ...point!.call!, isEphemeral } } : point);
+        arrives(ephemerals.delete(xid) && err === 0 ? this.#withEphemeral(point, body) : point);
         if (replies.delete(xid) && !isCleaningUp() && !connection.isLost) this.#deliveries.replied();
         cleanups.delete(xid);
       },
@@ -158,6 +156,16 @@ export class ZooKeeperCalls {
     const connection = { server: peer, decoder, isLost: false, hasSession: false, replies };
     this.#connections.set(conn, connection);
     return connection;
+  }
+
+  /** For the reply to a request for an ephemeral node. */
+  #withEphemeral(point: Passed | undefined, body: Reader): Passed | undefined {
+    if (point?.call === undefined) return point;
+    const { call } = point;
+    // A multi that has failed has an error as its first result, and none in its header.
+    if (call.isMulti === true) return { ...point, call: { ...call, createsEphemeral: body.int() !== OpCode.error } };
+    this.#ephemerals.add(call.path);
+    return { ...point, call: { ...call, createsEphemeral: true, isEphemeral: true } };
   }
 }
 

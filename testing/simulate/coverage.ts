@@ -4,6 +4,7 @@ import type { Coverage as PointCoverage } from "../../sim/search/coverage.ts";
 import type { KnownFinding } from "../base/known.ts";
 import type { SaveRun } from "../warnings/collect.ts";
 import { Intended } from "../warnings/intended.ts";
+import { Owners } from "../state/expiry-room.ts";
 import { Contacts } from "../state/unconnected.ts";
 import type { Goal, RunCoverage } from "../state/run-coverage.ts";
 import { LEVELS, warning } from "../warnings/warning.ts";
@@ -51,6 +52,7 @@ export class Coverage {
   isCutShort = false;
   readonly raised: TestWarnings;
   readonly intended: Intended;
+  readonly owners: Owners = new Owners();
   readonly #goals = new Map<string, { readonly goal: Goal; runs: number; misses: number }>();
   readonly #totals = {
     runs: 0,
@@ -97,6 +99,7 @@ export class Coverage {
     for (const kind of run.faults) totals.faultsByKind[kind] = (totals.faultsByKind[kind] ?? 0) + 1;
     this.#cutShort = run.cutShort ?? this.#cutShort;
     this.#contacts.add(run.contacts);
+    this.owners.addAll(run.owners);
     if (run.known !== undefined) this.#known.set(run.known, this.#known.get(run.known)! + 1);
     this.#hasGeneratedFaults ||= run.hasGeneratedFaults;
     this.#hasCalls ||= run.hasCalls;

@@ -70,7 +70,7 @@ export async function runAll<Values>(
 }
 
 async function report<Values>(
-  { name, origin, subject, isExample, shrinkFor, keep }: Test<Values>,
+  { name, origin, subject, isExample, shrinkFor, keep, coverage }: Test<Values>,
   plan: RunPlan,
   { values, outcome, foundWith, shrinking }: Awaited<ReturnType<typeof runSeed<Values>>>,
   where: string,
@@ -123,6 +123,7 @@ async function report<Values>(
       values: encoded === undefined ? (again ?? {}) : { values: encoded },
       isRepeated: !outcome.drawn || small.faults !== outcome.faults,
       keep,
+      owners: coverage.owners,
     },
   );
 }

@@ -41,6 +41,7 @@ import { toSeed } from "../base/seeds.ts";
 import type { Settings } from "../base/settings.ts";
 import { readSettings, withoutSeed } from "../base/settings.ts";
 import { Intended } from "../warnings/intended.ts";
+import { describeShortPeriod } from "./short-period.ts";
 import { describeProgress, judge } from "./verdict.ts";
 import type { World } from "../world/world.ts";
 import { warning, withId } from "../warnings/warning.ts";
@@ -170,6 +171,8 @@ async function runValidated<Values>(
   const examples = Array.from({ length: source?.examples ?? 0 }, (_, example) => ({ ...subject, example }));
 
   const finish = (hasAllRuns: boolean): Summary => {
+    const shortPeriod = describeShortPeriod(plan, coverage.owners);
+    if (shortPeriod !== undefined) coverage.raised.add(shortPeriod);
     if (source !== undefined) coverage.raised.addAll(source.warnings);
     const { summary } = coverage;
     if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);

@@ -5,26 +5,13 @@
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Strike } from "../../sim/faults/fault-log.ts";
-import { FAULT_PERIOD, scaled } from "../faults/faults.ts";
 
 /** A `faultPeriod` up to this is too short for the long outage. */
 const PERIOD_WITHOUT_MAX: Millis = 60_000;
 
-/** Whether a fault that lasts for the whole period can expire the session. Servers do that at their next tick. */
-export function allowsExpiry(period: Millis, session: Millis, tickTime: Millis): boolean {
-  return period > session + tickTime;
-}
-
 /** The `faultPeriod` that leaves out the long outage, for a test whose default period is `ordinary`. */
 export function periodWithoutOutage(ordinary: Millis): Millis {
   return Math.min(ordinary, PERIOD_WITHOUT_MAX);
-}
-
-/** A `faultPeriod` that leaves out the long outage, and in which the session can expire. Undefined if there is none. */
-export function periodWithExpiry(session: Millis, tickTime: Millis): Millis | undefined {
-  const usual = scaled(FAULT_PERIOD, { sessionTimeout: session });
-  const period = periodWithoutOutage(Math.max(usual, session + 2 * tickTime));
-  return allowsExpiry(period, session, tickTime) ? period : undefined;
 }
 
 export interface FaultPeriod {

@@ -3,13 +3,12 @@ import { DefaultMap } from "../../sim/base/default-map.ts";
 import { formatFault } from "../../sim/faults/table.ts";
 import { Contacts } from "./unconnected.ts";
 import type { RunPlan } from "./plan.ts";
-import { allowsExpiry, periodWithExpiry } from "./long-outage.ts";
-import { tickTimeOf } from "../backend/server-settings.ts";
+import { Owners } from "./expiry-room.ts";
 import { Timing } from "./timing.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
 import { RunWarnings } from "../warnings/collect.ts";
 import type { Millis } from "../../core/actor.ts";
-import { CLIENT_FAULTS, DEFAULT_SESSION } from "../faults/faults.ts";
+import { DEFAULT_SESSION } from "../faults/faults.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { warning } from "../warnings/warning.ts";
 import type { Facts, Warning } from "../warnings/warning.ts";
@@ -45,8 +44,7 @@ export class RunCoverage {
   known: string | undefined;
   readonly timing: Timing = new Timing();
   expiries = 0;
-  /** The longest timeout that a server has granted to a process. */
-  longestSession: Millis = 0;
+  readonly owners: Owners = new Owners();
   /** Of all processes, restarts included. */
   starts = 0;
   restarts = 0;
@@ -127,17 +125,5 @@ export class RunCoverage {
       this.warnings.raise("session-shortened", { requested, granted });
     else if (isGenerated && granted >= 2 * (sessionTimeout ?? DEFAULT_SESSION))
       this.warnings.raise("session-outlasts-faults", { granted });
-  }
-
-  /** For a session of a process, which generated faults are meant to expire. */
-  processGotSession(granted: Millis, plan: RunPlan): void {
-    this.longestSession = Math.max(this.longestSession, granted);
-    const period = plan.faultPeriod ?? plan.troubleFor;
-    const kinds: readonly unknown[] = plan.faults ?? CLIENT_FAULTS;
-    const mayExpire = kinds.includes("partition") || kinds.includes("pause");
-    if (!mayExpire || period === undefined || allowsExpiry(period, granted, tickTimeOf(plan))) return;
-    const needed = periodWithExpiry(granted, tickTimeOf(plan));
-    const id = needed === undefined ? "session-outlasts-any-period" : "session-outlasts-period";
-    this.warnings.raise(id, { period, granted, needed }, "session outlasts period");
   }
 }

@@ -125,6 +125,7 @@ export class Runner implements ProcessControl {
         this.coverage.hasCalls ||= name !== TEST && this.#healedAt === Infinity;
         this.checks.noteRequest();
       }
+      if (passed.call?.createsEphemeral === true && name !== TEST) this.#onEphemeralNode(name);
       this.timeouts.reached(name, passed);
       return (name !== TEST || passed.call !== undefined) && this.calls.reached(name, passed);
     };
@@ -396,6 +397,12 @@ export class Runner implements ProcessControl {
     for (const { process } of this.#processes.values()) process.actor?.dispose();
     this.#directories.remove();
     this.onEnd();
+  }
+
+  #onEphemeralNode(process: string): void {
+    const { hasFaults, owners, timing } = this.coverage;
+    const { role, longestSession: session = 0 } = this.supervisorOf(process);
+    if (!hasFaults) owners.addNode({ role, at: this.now - timing.from, session });
   }
 
   #onOutage(fault: Fault): void {

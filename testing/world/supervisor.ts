@@ -140,7 +140,7 @@ export class Supervisor {
       this.sessions.set(id, granted);
       this.longestSession = Math.max(this.longestSession ?? 0, granted);
       runner.coverage.sessionOpened(requested, granted, runner.plan);
-      if (name !== TEST) runner.coverage.processGotSession(granted, runner.plan);
+      if (name !== TEST) runner.coverage.owners.sessions.add(granted);
     };
     if (this.#isRedeploying) this.downAfterStop = Infinity;
     this.#isRedeploying = this.#hasEmittedBeforeExit = false;
