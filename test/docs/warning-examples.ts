@@ -29,12 +29,19 @@ const WITHOUT_FAULT = { when: "without any fault, and restartAfter hid it" };
 const TIMER = { work: "a timer of 5000 ms from lock.js:12" };
 const WATCH = "a data watch on /config";
 const LATE_WORK = { point: "ann: create /job", time: 80_000, more: undefined };
+const UNDECIDED = {
+  failure: "AssertionError: expected 'grey' to be 'green'",
+  subject: "ann",
+  ended: "ended without its final checks",
+};
 
 const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
   "session-shortened": { requested: 30_000, granted: 2000 },
   "session-outlasts-faults": { granted: 30_000 },
   "session-outlasts-period": { granted: 30_000, needed: 45_000 },
-  "session-outlasts-any-period": { granted: 60_000 },
+  "session-outlasts-any-period": { granted: 60_000, role: undefined },
+  "node-outlasts-period": { time: 6000, period: 15_000, granted: 10_000, needed: 21_000 },
+  "node-outlasts-any-period": { time: 55_000, period: 15_000, granted: 10_000 },
   "unknown-option": { option: "restart", known: "daemon, restartAfter, env, args, freshModules" },
   "section-in-process": { name: "the lock" },
   "handled-bug": { event: "uncaughtException", error: "TypeError: work is not a function" },
@@ -76,11 +83,7 @@ const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
   "hidden-error": WITHOUT_FAULT,
   "unexplained-error": { when: "40 ms after its session expired, and was restarted" },
   "hidden-exit": { ...WITHOUT_FAULT, error: "process.exit(1)" },
-  undecided: {
-    failure: "AssertionError: expected 'grey' to be 'green'",
-    subject: "ann",
-    ended: "ended without its final checks",
-  },
+  undecided: UNDECIDED,
   "gave-up-at-timeout": { timer: "module timer of 5000 ms in ann", error: "Error: timed out" },
   "dropped-assertion": { error: "AssertionError: expected 2 to be 1" },
   "no-matcher": { where: "of ann at lock.js:12" },
@@ -105,6 +108,14 @@ const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
     restartAfter: "restartAfter",
     faultPeriod: "faultPeriod",
     report: "world.reportViolation(name, message)",
+  },
+  "undecided-earlier-write": UNDECIDED,
+  "writes-left-out": { writes: '"ann: create /claim"', more: undefined, needed: 200, runFor: undefined },
+  "outdated-cut": {
+    file: "two-jobs.json",
+    cutAt: 1000,
+    calledAt: 1520,
+    trigger: '{"process":"ann","nth":1,"passes":"create /job-","after":1100}',
   },
   "intended-unused": { entry: "late-timer" },
   "more-warnings": { count: "3 more warnings" },

@@ -36,7 +36,7 @@ export function watchTimedCuts(file: string, saved: SavedRun): RunObserver[] {
 function lateWritesOf({ version = 1, drawn, target, faults }: SavedRun): LateWrite[] {
   if (version >= 8 || drawn !== true || target !== "apache") return [];
   return faults.flatMap(({ when, fault: cut, optional }) => {
-    if (!("at" in when) || cut.kind !== "cut" || cut.how !== "half" || optional === true) return [];
+    if (!("at" in when) || cut.kind !== "cut" || optional === true) return [];
     const holdsWrite = ({ when: { process }, fault }: FaultAtCall): boolean =>
       process === cut.from && fault.kind === "block" && fault.from === cut.to;
     const block = faults.filter(isAtCall).find(holdsWrite);

@@ -146,5 +146,12 @@ export async function runRegression<Values>(
   const what = known === undefined ? describeUnstruck(regression, coverage)?.text : undefined;
   if (what === undefined) return coverage;
   const property = "every saved fault strikes";
-  throw new SimulationError(`${property}: ${what}`, { property, what, at: 0 }, saved.seed, file);
+  // A cut that comes too early may be the reason.
+  const cuts = [...warnings.raised.values()].flatMap(({ id, text }) => (id === "outdated-cut" ? text : []));
+  throw new SimulationError(
+    [`${property}: ${what}`, ...cuts].join("\n\n"),
+    { property, what, at: 0 },
+    saved.seed,
+    file,
+  );
 }
