@@ -65,6 +65,11 @@ export class DynamicConfigFiles {
     return this.#job === undefined;
   }
 
+  /** The active configurations that are being written, or wait for that. */
+  get activating(): QuorumConfig[] {
+    return [this.#job, ...this.#waiting].flatMap((job) => (job?.kind === "activate" ? job.config : []));
+  }
+
   /** `config` was proposed to this server, and is newer than all before. */
   propose(cx: Context, config: QuorumConfig): void {
     this.#proposed = config.version;

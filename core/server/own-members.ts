@@ -11,7 +11,7 @@
  * In those cases a configuration also counts if it has a member at the same address as the files do. Data without a
  * configuration, such as a member's first snapshot and its logs, gives no reason to doubt a record that lags. Nor does
  * a reconfig txn that has replaced exactly the files' configuration, even if it keeps none of the members. A snapshot
- * would hide that txn, so the member takes none until the record or the files are written.
+ * would hide that txn, so the member keeps none until the record or the files are written.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";
@@ -96,13 +96,10 @@ export class OwnMembers {
 
   /**
    * Whether a start would not count `logged` if no reconfig txn in the logs showed where it came from. That is so if it
-   * keeps none of the files' members, while the record lags behind the files. The write of the record is then repeated.
+   * keeps none of the files' members, while the record lags behind the files.
    */
-  needsTxnOf(cx: Context, logged: QuorumConfig): boolean {
-    const isReplaced = logged.version > this.#last.version && !sharesAddress(this.#last, logged);
-    if (!isReplaced || this.file.stored === this.#text) return false;
-    this.file.store(cx);
-    return true;
+  needsTxnOf(logged: QuorumConfig): boolean {
+    return replacesAll(logged, this.#last) && this.file.stored !== this.#text;
   }
 
   /** Configurations from the zxid `first` on belong to this ensemble. */
@@ -121,6 +118,11 @@ export class OwnMembers {
     const since = this.#since === Infinity ? "none" : zxidHex(this.#since as Zxid);
     return `since ${since}\nlists ${zxidHex(this.#last.version).padStart(VERSION_DIGITS, "0")} ${checksumOf(this.#last)}\n`;
   }
+}
+
+/** Whether `later` is the newer configuration, and keeps none of the members of `earlier`. */
+export function replacesAll(later: QuorumConfig, earlier: QuorumConfig): boolean {
+  return later.version > earlier.version && !sharesAddress(earlier, later);
 }
 
 /** Whether some member has the same id and address in both. Wildcard addresses prove nothing, and are ignored. */

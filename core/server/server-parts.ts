@@ -14,6 +14,7 @@ import type { InFlight, Request } from "../pipeline/request.ts";
 import { ServerStats } from "../pipeline/stats.ts";
 import { plantedReplies } from "../planted/server-clients.ts";
 import { OpCode } from "../protocol/op-codes.ts";
+import type { DiskIo, DiskJob } from "../storage/disk/disk-runner.ts";
 import { DiskRunner } from "../storage/disk/disk-runner.ts";
 import type { PortServer } from "./clients/port.ts";
 import { ClientPort } from "./clients/port.ts";
@@ -65,10 +66,8 @@ export class ServerParts {
     return unknown === "";
   }
 
-  /** Undefined if a snapshot of `tree` may be taken now. */
-  whyNoSnapshot(_cx: Context, _tree: DataTree): string | undefined {
-    return undefined;
-  }
+  /** Ends when a snapshot of `tree` may get its name. Throws a StorageError if it may not. */
+  *approveSnapshot(_io: DiskIo, _tree: DataTree): DiskJob {}
 
   /** Tells the client port that the txn or sync of `request` has been applied. */
   onApplied(cx: Context, request: Request): void {

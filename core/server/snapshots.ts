@@ -14,7 +14,7 @@ import { SNAPSHOT_SLICE_PAUSE } from "../limits.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { DiskIo, DiskJob, DiskRunner, RunningJob } from "../storage/disk/disk-runner.ts";
 import { StorageError, verifyRunning } from "../storage/disk/disk-runner.ts";
-import { displayName, snapshotFileName } from "../storage/disk/files.ts";
+import { displayName } from "../storage/disk/files.ts";
 import { autopurge } from "../storage/rewrite/purge.ts";
 import { SnapshotWriter } from "../storage/snapshot/snapshot-writer.ts";
 import { logRefusal } from "../base/invalid.ts";
@@ -23,7 +23,7 @@ import type { Audit } from "../verify.ts";
 export class Snapshots {
   readonly #state: ServerState;
   readonly #disk: DiskRunner;
-  readonly #whyNot: ((cx: Context) => string | undefined) | undefined;
+  readonly #approve: SnapshotWriter["approve"];
   #current: { readonly writer: SnapshotWriter; readonly job: RunningJob } | undefined;
   #purging: { isAbandoned: boolean } | undefined;
   #purgeAt: Millis;
@@ -35,8 +35,8 @@ export class Snapshots {
    */
   wasDropped = false;
 
-  constructor(state: ServerState, disk: DiskRunner, now: Millis, whyNot?: (cx: Context) => string | undefined) {
-    this.#whyNot = whyNot;
+  constructor(state: ServerState, disk: DiskRunner, now: Millis, approve?: SnapshotWriter["approve"]) {
+    this.#approve = approve;
     this.#state = state;
     this.#disk = disk;
     this.#purgeAt = state.config.purgeInterval > 0 ? now : Infinity;
@@ -67,15 +67,9 @@ export class Snapshots {
     if (this.#current !== undefined) return;
     this.wasDropped = false;
     const { tree, sessions, config, limits, bugs, stats } = this.#state;
-    const obstacle = this.#whyNot?.(cx);
-    if (obstacle !== undefined)
-      return this.#onFailed(
-        cx,
-        displayName(snapshotFileName(zxid, config.snapshotCompression), config.description),
-        obstacle,
-      );
     const startedAt = cx.now;
     const writer = new SnapshotWriter(tree, sessions.committed(), zxid, config, bugs);
+    writer.approve = this.#approve;
     function* write(io: DiskIo): DiskJob {
       yield* io.sleep(0);
       yield* writer.write(io, SNAPSHOT_SLICE_PAUSE, limits.snapshotNodesPerEvent);

@@ -1,11 +1,11 @@
 /** What a member of an ensemble keeps for the life of its process, across elections and roles. */
-import type { Context } from "../../actor.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../config.ts";
 import { invariant } from "../../invariant.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { InFlight } from "../../pipeline/request.ts";
 import type { QuorumView } from "../../quorum/view.ts";
+import type { DiskIo, DiskJob } from "../../storage/disk/disk-runner.ts";
 import { Epochs } from "../../storage/member/epochs.ts";
 import { Lineage } from "../../storage/member/lineage-file.ts";
 import { RecoveryCell } from "../../storage/member/recovery-events.ts";
@@ -46,8 +46,8 @@ export class PeerParts extends ServerParts {
     return this.membership.view;
   }
 
-  override whyNoSnapshot(cx: Context, tree: DataTree): string | undefined {
-    return this.membership.whyNoSnapshot(cx, tree);
+  override approveSnapshot(io: DiskIo, tree: DataTree): DiskJob {
+    return this.membership.approveSnapshot(io, tree);
   }
 
   override verify(audit: Audit, inFlight: InFlight): void {

@@ -71,17 +71,15 @@ test("beside a record that lags, a reconfig of all members counts only if it rep
   expect(start(new MemoryDisk(), dynamic, { replaced: dynamic }).counts).toBe(false);
 });
 
-test("while its record lags, a member needs the txn of a reconfig of all members, and writes the record again", () => {
+test("while its record lags, a member needs the txn of a reconfig of all members", () => {
   const disk = founded();
   const { record, wrote } = start(disk, members("a b c"));
-  const needsTxnOf = (config) => disk.event((cx) => record.needsTxnOf(cx, config));
+  const needsTxnOf = (config) => record.needsTxnOf(config);
   expect(needsTxnOf(members("x y z", z(1, 4))), "the record is that of the files").toBe(false);
   disk.capacity = 0;
   wrote(members("a b", z(1, 4)));
   expect([members("a b", z(1, 4)), members("a y", z(1, 5))].map(needsTxnOf)).toEqual([false, false]);
-  disk.capacity = Infinity;
   expect(needsTxnOf(members("x y", z(1, 5)))).toBe(true);
-  expect(disk.pendingCount).toBe(1);
 });
 
 test("a reconfig in data copied from another ensemble is ignored, and this ensemble's later ones apply", () => {
