@@ -6,12 +6,24 @@ const MODES = ["buggy", "fixed", "control", "control-fixed"];
 const mode = process.argv[2] ?? "";
 
 /** Whether the client code has its fix. */
-export const fixed = mode.endsWith("fixed");
+export let fixed = mode.endsWith("fixed");
 /** Whether the test places its own delay or fault, instead of generated faults. */
 export const control = mode.startsWith("control");
 
+/** The tests by name, if another program runs them. */
+let collected;
+
+/** Returns the test of a staged bug instead of running it. `load` imports its file. `isFixed` holds until the next call. */
+export async function collect(name, isFixed, load) {
+  collected ??= new Map();
+  fixed = isFixed;
+  await load();
+  return collected.get(name);
+}
+
 /** Runs `test` in the mode on the command line, prints one line and exits. Only controls get `controlOptions`. */
 export async function stage(name, test, controlOptions = {}) {
+  if (collected !== undefined) return void collected.set(name, test);
   if (!MODES.includes(mode) || process.argv.length > 3) {
     console.error(`usage: node ${name}.mjs ${MODES.join("|")}`);
     process.exit(2);

@@ -4,11 +4,11 @@ import { isZooKeeperError } from "vivarium/client";
 import { eventually } from "vivarium/testing";
 import { control, fixed, ignore, retrying, sessionEnd, stage } from "./harness.mjs";
 
-const ATTEMPTS = fixed ? Infinity : 3;
+const ATTEMPTS = 3;
 
 /** Resolves with a new client, or with null after the last attempt. */
 async function reconnect({ connect, sleep, log }) {
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+  for (let attempt = 0; fixed || attempt < ATTEMPTS; attempt++) {
     await sleep(Math.min(100 * 2 ** attempt, 1000));
     try {
       return await connect({ connectTimeout: 1000 });
