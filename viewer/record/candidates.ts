@@ -2,6 +2,7 @@
 import type { Call } from "../../sim/workload/history.ts";
 import type { Item } from "../recording.ts";
 import { factOf, hasFact } from "./facts.ts";
+import { insertInOrder } from "./insert.ts";
 
 /** A watch event, by its process and time. */
 interface WatchEvent {
@@ -27,12 +28,19 @@ export interface Candidates {
 const CAUSES_MAX = 12;
 const FIRST_MAX = 5;
 
-/** `items` are in order of time, and have their causes marked. `certain` always stay. May add items. */
+interface Listing {
+  readonly requests: ReadonlyMap<Call, Item>;
+  /** These always stay. */
+  readonly certain: ReadonlySet<Item>;
+  /** An item, and those that are listed with it. */
+  readonly withContext: (item: Item) => readonly Item[];
+}
+
+/** `items` are in order of time, and have their causes marked. May add items. */
 export function markCandidates(
   items: Item[],
   { first, further }: Candidates,
-  requests: ReadonlyMap<Call, Item>,
-  certain: ReadonlySet<Item>,
+  { requests, certain, withContext }: Listing,
 ): void {
   const unsent = new Map<string, Item>();
   const itemOf = (one: Candidate): Item[] => {
@@ -41,15 +49,14 @@ export function markCandidates(
     if (!("label" in one))
       return items.filter((item) => item.lane === lane && item.at === at && hasFact(item, "notification")).slice(0, 1);
     const key = JSON.stringify([lane, at, one.op, one.path]);
-    if (!unsent.has(key)) {
-      unsent.set(key, { kind: "event", lane, at, label: one.label, tone: "warn" });
-      items.splice(items.findLastIndex((other) => other.at <= at) + 1, 0, unsent.get(key)!);
-    }
+    if (!unsent.has(key))
+      unsent.set(key, insertInOrder(items, { kind: "event", lane, at, label: one.label, tone: "warn" }));
     return [unsent.get(key)!];
   };
   const marked = items.filter(({ cause }) => cause === "step");
   const ranked = new Set([
-    ...marked.filter((item) => certain.has(item) || item.kind === "fault" || item.kind === "section"),
+    ...marked.filter((item) => item.kind !== "fault" && (certain.has(item) || item.kind === "section")),
+    ...marked.filter((item) => item.kind === "fault").reverse(),
     ...[...new Set(first)].slice(0, FIRST_MAX).flatMap(itemOf),
     ...marked.filter((item) => !isRedundant(item, marked, items)),
     ...[...first, ...further].flatMap(itemOf),
@@ -57,7 +64,12 @@ export function markCandidates(
     ...marked.filter(({ kind, end }) => kind === "watch" && end === undefined),
   ]);
   for (const item of marked) item.cause = "related";
-  for (const item of [...ranked].slice(0, CAUSES_MAX)) item.cause = "step";
+  const listed = new Set<Item>();
+  for (const item of ranked) {
+    if (listed.size >= CAUSES_MAX) break;
+    for (const one of withContext(item)) listed.add(one);
+  }
+  for (const item of [...listed].slice(0, CAUSES_MAX)) item.cause = "step";
 }
 
 /** A clean close, a watch whose read is listed, or a change that its process read when it set the watch again. */

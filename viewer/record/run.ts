@@ -2,27 +2,25 @@
  * Converts the event log of a simulated or real run to a recording, the data that the HTML page draws: items (events
  * and intervals) in one lane for each host.
  */
-import { EventType } from "../../core/protocol/headers.ts";
 import { formatZxid } from "../../sim/base/names.ts";
 import { labelOf } from "../../sim/base/invariants.ts";
 import type { Violation } from "../../sim/run/report.ts";
 import { violatingEventOf } from "../../sim/run/violating-event.ts";
-import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { EventLog } from "../../sim/timeline/event-log.ts";
-import { answerOf, formatRequest, Operations } from "../../sim/timeline/operations.ts";
-import type { Call } from "../../sim/workload/history.ts";
-import { errorOf } from "../../sim/workload/history.ts";
+import { Operations } from "../../sim/timeline/operations.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { clauseOf } from "../../sim/timeline/timeline.ts";
 import type { Item, Recording, StateChange } from "../recording.ts";
 import type { KnownCauses } from "./causes.ts";
-import { markCandidates } from "./candidates.ts";
-import { markCauses, markKnownCauses } from "./causes.ts";
-import { hasFact, withFact } from "./facts.ts";
+import { markCauses } from "./causes.ts";
+import { commitsOf } from "./commits.ts";
+import { hasFact } from "./facts.ts";
 import { HostItems } from "./hosts.ts";
+import { insertInOrder } from "./insert.ts";
 import { markLastCause } from "./last-cause.ts";
 import type { Probe } from "./probe.ts";
-import type { Change } from "./watches.ts";
+import { nameDeletedNodes, operationItems } from "./requests.ts";
+import { markTestCauses } from "./test-causes.ts";
 import { changesOf, watchItems } from "./watches.ts";
 import { hostsIn } from "../../sim/timeline/subjects-in-text.ts";
 
@@ -46,8 +44,8 @@ export function recordRun(run: Run): Recording {
   const operations = new Operations(history, truth.payloads, log.reusedZxids());
   const hosts = new HostItems(operations, standalone, probe);
   for (const event of events) hosts.on(event);
-  const committedAt = commitTimes(events, truth.payloads, standalone);
-  const changes = changesOf(committedAt, truth.payloads);
+  const commits = commitsOf(events, truth.payloads, standalone);
+  const changes = changesOf(commits, truth.payloads);
   nameDeletedNodes(
     hosts.items.filter((item) => hasFact(item, "expiry")),
     changes.changes,
@@ -97,12 +95,7 @@ export function recordRun(run: Run): Recording {
   const shown = { at, title: labelOf(invariant), what, invariant, subjects };
   if (subjects.copiedAfter !== undefined) {
     const label = `completes the ${subjects.copiedAfter}, and its disk is copied`;
-    items.splice(items.findLastIndex((item) => item.at <= at) + 1, 0, {
-      kind: "event",
-      lane: subjects.server!,
-      at,
-      label,
-    });
+    insertInOrder(items, { kind: "event", lane: subjects.server!, at, label });
   }
   const known = run.causes?.(operations);
   if (known === undefined) {
@@ -111,74 +104,12 @@ export function recordRun(run: Run): Recording {
     const suspects = subjects.server === undefined ? named : [subjects.server];
     if (violating !== undefined && probe !== undefined) markLastCause(items, violating, suspects, probe);
   } else {
-    const blamed = requests.filter((_, i) => known.calls.has(history.calls[i]!));
-    markKnownCauses(items, at, known, blamed, named, open, servers);
-    const certain = new Set(items.filter(({ cause }) => cause === "step"));
-    if (!known.isComplete) markCauses(items, at, subjects, [...new Set([...named, ...known.processes])], servers);
-    markCandidates(items, known.candidates, new Map(history.calls.map((call, i) => [call, requests[i]!])), certain);
-    for (const [i, call] of history.calls.entries()) {
-      const item = requests[i]!;
-      if (item.cause !== "step") continue;
-      const { zxid, error, closes } = operations.ofCall(call);
-      // The servers commit a refusal as a transaction too.
-      const outcome = error === undefined ? "committed" : `refused with ${error}`;
-      if (call.answered === Infinity && (committedAt.get(zxid) ?? Infinity) <= at)
-        item.label = requestLabel(call, zxid, `${outcome}, without a reply`);
-      if (closes !== undefined) nameDeletedNodes([item], changes.changes);
-    }
+    const byCall = new Map(history.calls.map((call, i) => [call, requests[i]!]));
+    const recorded = { items, requests: byCall, open, operations, commits, changes: changes.changes, servers };
+    markTestCauses({ ...recorded, at, subjects, named }, known);
   }
   addPlaces();
   return { ...recording, violation: shown };
-}
-
-/** Committing a zxid, or establishing an epoch on it, also commits its predecessors in the same epoch. */
-function commitTimes(
-  events: readonly RunEvent[],
-  payloads: ReadonlyMap<number, unknown>,
-  standalone: boolean,
-): Map<number, number> {
-  const times = new Map<number, number>();
-  for (const event of events) {
-    const commits = event.kind === "txn" && event.step === (standalone ? "durable" : "committed");
-    const tip = commits || event.kind === "established" ? event.zxid : 0;
-    for (let zxid = tip; payloads.has(zxid) && !times.has(zxid); zxid--) times.set(zxid, event.at);
-  }
-  return times;
-}
-
-function requestLabel(call: Call, zxid: number, result: string): string {
-  return `${formatRequest(call)}: ${result}${zxid > 0 ? ` (${formatZxid(zxid)})` : ""}`;
-}
-
-/** The end of a session matters because of the ephemeral nodes that it deletes. */
-function nameDeletedNodes(items: readonly Item[], changes: readonly Change[]): void {
-  for (const item of items) {
-    if (item.zxid === undefined) continue;
-    const deleted = changes.filter(
-      ({ at, type, zxid }) =>
-        at <= (item.end ?? item.at) && type === EventType.nodeDeleted && formatZxid(zxid) === item.zxid,
-    );
-    if (deleted.length > 0)
-      item.label += `, deleting ${deleted.length > 2 ? `${deleted.length} nodes` : deleted.map(({ path }) => path).join(", ")}`;
-  }
-}
-
-function operationItems({ history }: EventLog, operations: Operations): Item[] {
-  return history.calls.map((call): Item => {
-    const { client: lane, asked: at, answered } = call;
-    const { zxid } = operations.ofCall(call);
-    const base = { kind: "operation", lane, at, ...(zxid > 0 && { zxid: formatZxid(zxid) }) } as const;
-    const label = (result: string): string => requestLabel(call, zxid, result);
-    if (answered !== Infinity) {
-      const item: Item = { ...base, end: answered, label: label(answerOf(call)) };
-      if (errorOf(call)) return { ...item, tone: "idle" };
-      return withFact(item, call.request.op === "closeSession" ? { type: "cleanClose" } : undefined);
-    }
-    const lost = history.disconnects?.find((one) => one.client === lane && one.at >= at);
-    const next = history.connections.find(({ client, began }) => client === lane && began > at);
-    const end = Math.min(lost?.at ?? Infinity, next?.began ?? Infinity);
-    return { ...base, end, label: label("no reply"), tone: "warn" };
-  });
 }
 
 /** Adds the servers' roles to the probe's changes, and names txns and sessions. */

@@ -14,6 +14,7 @@ import type { Watch } from "../../sim/workload/steps.ts";
 import { eventName, triggers, watchOf } from "../../sim/workload/watches.ts";
 import type { Item } from "../recording.ts";
 import { firstIndex } from "../recording.ts";
+import type { Commit } from "./commits.ts";
 import { withFact } from "./facts.ts";
 
 export interface Change {
@@ -48,8 +49,7 @@ const SLOTS = {
   "persistent recursive": "persistentRecursive",
 };
 
-/** `commits` has the time at which each zxid was committed. */
-export function changesOf(commits: ReadonlyMap<number, number>, payloads: ReadonlyMap<number, Uint8Array>): Changes {
+export function changesOf(commits: ReadonlyMap<number, Commit>, payloads: ReadonlyMap<number, Uint8Array>): Changes {
   const changes: Change[] = [];
   const closed = new Map<bigint, Pick<Change, "at" | "zxid">>();
   let now = { at: 0, zxid: 0 };
@@ -57,7 +57,7 @@ export function changesOf(commits: ReadonlyMap<number, number>, payloads: Readon
     changes.push({ ...now, type: TYPES[change], path });
     if (change !== "changed") changes.push({ ...now, type: EventType.nodeChildrenChanged, path: parentOf(path) });
   });
-  for (const [zxid, at] of [...commits].sort(([a], [b]) => a - b)) {
+  for (const [zxid, { at }] of [...commits].sort(([a], [b]) => a - b)) {
     const payload = payloads.get(zxid);
     const entry = payload && readTxnEntry(new Reader(payload));
     if (entry === undefined) continue;

@@ -1,0 +1,69 @@
+/** Marks the causes of a failed test, from what the testing kit knows about its violation. */
+import type { Subjects } from "../../sim/base/finding.ts";
+import type { Operations } from "../../sim/timeline/operations.ts";
+import type { Call } from "../../sim/workload/history.ts";
+import type { Item } from "../recording.ts";
+import { markCandidates } from "./candidates.ts";
+import type { KnownCauses } from "./causes.ts";
+import { markCauses, markKnownCauses } from "./causes.ts";
+import type { Commit } from "./commits.ts";
+import { formatUnanswered, isLate, lateCommitItem } from "./commits.ts";
+import { nameDeletedNodes, requestLabel } from "./requests.ts";
+import type { Change } from "./watches.ts";
+
+export interface FailedRun {
+  /** In order of time. */
+  readonly items: Item[];
+  readonly requests: ReadonlyMap<Call, Item>;
+  /** The intervals that had not ended with the run. */
+  readonly open: ReadonlySet<Item>;
+  readonly operations: Operations;
+  readonly commits: ReadonlyMap<number, Commit>;
+  readonly changes: readonly Change[];
+  readonly servers: readonly string[];
+  /** The time of the violation, its subjects, and its lanes. */
+  readonly at: number;
+  readonly subjects: Subjects;
+  readonly named: readonly string[];
+}
+
+/** May add items. */
+export function markTestCauses(run: FailedRun, known: KnownCauses): void {
+  const { items, requests, open, servers, at, subjects, named } = run;
+  const blamed = [...known.calls].map((call) => requests.get(call)!);
+  markKnownCauses(items, at, known, blamed, named, open, servers);
+  const certain = new Set(items.filter(({ cause }) => cause === "step"));
+  if (!known.isComplete) markCauses(items, at, subjects, [...new Set([...named, ...known.processes])], servers);
+  const calls = new Map([...requests].map(([call, item]) => [item, call]));
+  const withContext = (item: Item): Item[] => {
+    const call = calls.get(item);
+    return call === undefined ? [item] : [item, ...lateCommitOf(run, call)];
+  };
+  markCandidates(items, known.candidates, { requests, certain, withContext });
+  for (const [call, item] of requests) if (item.cause === "step") describeOutcome(run, call, item);
+}
+
+/** Undefined unless the request was committed before the violation. */
+function commitOf({ operations, commits, at }: FailedRun, call: Call): Commit | undefined {
+  const commit = commits.get(operations.ofCall(call).zxid);
+  return commit !== undefined && commit.at <= at ? commit : undefined;
+}
+
+/** A request is listed at the time of its call, so a late commit needs an entry of its own. */
+function lateCommitOf(run: FailedRun, call: Call): Item[] {
+  const commit = commitOf(run, call);
+  const request = run.requests.get(call)!;
+  if (commit === undefined || !isLate(commit, request)) return [];
+  const operation = run.operations.ofCall(call);
+  const item = lateCommitItem(run.items, operation, commit, request);
+  if (operation.closes !== undefined) nameDeletedNodes([item], run.changes);
+  return [item];
+}
+
+function describeOutcome(run: FailedRun, call: Call, item: Item): void {
+  const operation = run.operations.ofCall(call);
+  const commit = commitOf(run, call);
+  if (call.answered === Infinity && commit !== undefined)
+    item.label = requestLabel(call, operation.zxid, formatUnanswered(operation, commit, item));
+  if (operation.closes !== undefined) nameDeletedNodes([item], run.changes);
+}
