@@ -14,8 +14,10 @@ import {
   readPathWatchRequest,
   readSetAclRequest,
   readSetDataRequest,
+  readSetWatches2Request,
+  readSetWatchesRequest,
 } from "../../core/protocol/requests.ts";
-import type { Call, ClientHistory, Connection, NodeValue } from "../workload/history.ts";
+import type { Call, ClientHistory, Connection, NodeValue, RestoredWatch } from "../workload/history.ts";
 import type { MultiStep, Request } from "../workload/steps.ts";
 import { CREATE_MODES } from "../workload/steps.ts";
 import { ClientDecoder } from "../wire/client-decoder.ts";
@@ -72,6 +74,11 @@ export class TrafficLog implements TrafficListener {
       // Requests that are pipelined behind the handshake are rare, and are skipped.
       request: ({ xid, type }, body) => {
         if (connection === undefined) return;
+        if (type === OpCode.setWatches || type === OpCode.setWatches2) {
+          // A client may split its watches over several requests.
+          connection.restored = [...(connection.restored ?? []), ...readRestored(type, body)];
+          return;
+        }
         const written: (NodeValue | undefined)[] = [];
         const request = readRequest(type, body, (path, data) =>
           written.push(data === undefined ? undefined : this.#values.add(path, data)),
@@ -146,6 +153,23 @@ function readRequest(type: number, r: Reader, onData: OnData): Request | undefin
     default:
       return undefined;
   }
+}
+
+function readRestored(type: number, r: Reader): RestoredWatch[] {
+  const request =
+    type === OpCode.setWatches2
+      ? readSetWatches2Request(r)
+      : { ...readSetWatchesRequest(r), persistentWatches: [], persistentRecursiveWatches: [] };
+  const lists = [
+    ["data", request.dataWatches],
+    ["exists", request.existWatches],
+    ["child", request.childWatches],
+    ["persistent", request.persistentWatches],
+    ["persistent recursive", request.persistentRecursiveWatches],
+  ] as const;
+  return lists.flatMap(([kind, paths]) =>
+    (paths ?? []).map((path) => ({ watch: { kind, path: path ?? "" }, seen: request.relativeZxid })),
+  );
 }
 
 function readPath(r: Reader): { path: string; watch?: true } {

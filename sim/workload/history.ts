@@ -8,7 +8,7 @@ import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { CallerLog } from "./library/caller-log.ts";
 import type { RequestLog } from "./request-log.ts";
-import type { Act, MisbehaviourName, Request } from "./steps.ts";
+import type { Act, MisbehaviourName, Request, Watch } from "./steps.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { readMultiResponse } from "../../core/protocol/multi.ts";
@@ -99,6 +99,14 @@ export interface Connection {
   readonly heard: ReceivedPacket[];
   /** @internal The first reply to a ping with each zxid. Like any reply, it follows the events up to that zxid. */
   pings?: PingReply[];
+  /** @internal Of decoded traffic: the watches that the client restored with setWatches. */
+  restored?: RestoredWatch[];
+}
+
+export interface RestoredWatch {
+  readonly watch: Watch;
+  /** The last zxid that the client had seen. */
+  readonly seen: number;
 }
 
 export interface PingReply {

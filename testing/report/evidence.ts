@@ -15,7 +15,7 @@ export function causesIn(
   operations: Operations,
   calls: readonly Call[],
   disconnected: string | undefined,
-): Omit<KnownCauses, "isComplete" | "processes" | "candidates"> {
+): Pick<KnownCauses, "calls" | "serverTxns" | "ran" | "ranAt"> {
   const { at, reads, zxid, followsCommit, ran } = evidence;
   const committed = committedUpTo(zxid, operations, calls);
   const writes = reads.writesAmong(committed.filter(({ call }) => call === undefined || !errorOf(call)));

@@ -7,14 +7,12 @@ import { dirname } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import { DiskTruth } from "../../sim/checkers/disk-truth.ts";
 import type { Simulator } from "../../sim/faults/simulator.ts";
-import { hostsOf } from "../../sim/faults/table.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Weight } from "../../sim/timeline/interval.ts";
-import { ERROR_EXITS, EventLog } from "../../sim/timeline/event-log.ts";
+import { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf, formatRequest } from "../../sim/timeline/operations.ts";
 import { formatTimeline, missedOf, buildTimeline } from "../../sim/timeline/timeline.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
@@ -25,12 +23,10 @@ import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run/run.ts";
-import { LIVENESS, lostIn, ONE_AT_A_TIME, wordingOf } from "../base/violation.ts";
-import { EXPLAINED } from "../findings/hidden-errors.ts";
+import { LIVENESS, wordingOf } from "../base/violation.ts";
 import { captureOutput } from "./console-output.ts";
-import { causesIn, refusedAmong } from "./evidence.ts";
-import type { Strike } from "./nearby-requests.ts";
-import { candidatesIn } from "./nearby-requests.ts";
+import { refusedAmong } from "./evidence.ts";
+import { knownCausesOf } from "./known-causes.ts";
 import { RequestPlaces } from "./request-places.ts";
 import { readSettings } from "../base/settings.ts";
 import { TEST } from "../process/simulated-process.ts";
@@ -38,7 +34,7 @@ import type { SimulatedBackend } from "../backend/simulated.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 import type { Runner } from "../world/runner.ts";
 import type { Observer } from "../../sim/faults/fact-listener.ts";
-import { hostsIn, withSubjects } from "../../sim/timeline/subjects-in-text.ts";
+import { withSubjects } from "../../sim/timeline/subjects-in-text.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
@@ -140,7 +136,7 @@ export function reportRun(
   let page = `Run page: ${file}`;
   try {
     const run = runOf(name, runner, eventLog, { ...ending, end: "no violation" }, true);
-    const recording = recordRun({ ...run, probe, causes: knownCausesOf(runner, eventLog, ending) });
+    const recording = recordRun({ ...run, probe, causes: knownCausesOf(runner, eventLog, ending.unsent ?? []) });
     timeline = { ...timeline, causes: causesOf(recording) };
     if (file === undefined) return { timeline: formatTimeline(timeline), page: "" };
     mkdirSync(dirname(file), { recursive: true });
@@ -149,51 +145,6 @@ export function reportRun(
     page = `The run page cannot be written: ${(error as Error).message}`;
   }
   return { timeline: formatTimeline(timeline), page };
-}
-
-function knownCausesOf(runner: Runner, eventLog: EventLog, { unsent = [] }: Ending): Run["causes"] {
-  const { evidence, violation, clients } = runner;
-  const { history } = eventLog;
-  if (evidence === undefined || violation === undefined) return undefined;
-  const { property } = violation;
-  // These violations name their processes, whose last requests explain them.
-  const namesProcesses =
-    property === LIVENESS ||
-    property === EXPLAINED ||
-    property.startsWith(ONE_AT_A_TIME) ||
-    clients.some((name) => property === `${name} fails`);
-  const { reads, ran, at } = evidence;
-  // The text of a hidden error lacks its process, which is the one that has just run.
-  const named =
-    property === EXPLAINED
-      ? clients.filter((name) => ran.includes(name))
-      : hostsIn(`${property} ${violation.what}`, clients);
-  // A final check that reads only variables points at no process and no node.
-  const hasNoClue = ran.length === 0 && reads.roots.size + reads.nodes.size === 0;
-  const processes = namesProcesses ? named : hasNoClue ? clients : [];
-  const faults = injectedFaults(runner, eventLog);
-  const disconnected = lostIn(violation)?.process;
-  return (operations) => ({
-    ...causesIn(
-      namesProcesses || disconnected ? { ...evidence, ran: [] } : evidence,
-      operations,
-      history.calls,
-      disconnected,
-    ),
-    isComplete: !namesProcesses,
-    processes: named,
-    candidates: candidatesIn({ history, operations, unsent, faults, processes, at }),
-  });
-}
-
-/** Without the crashes that stand for a process's own exit, and those of the final checks. */
-function injectedFaults({ exits, healedAt }: Runner, eventLog: EventLog): Strike[] {
-  return eventLog
-    .events()
-    .filter((event) => event.kind === "fault")
-    .filter(({ fault, scheduled }) => fault.kind !== "heal" && !ERROR_EXITS.has(scheduled) && !exits.has(scheduled))
-    .filter(({ at }) => at < healedAt * MICROS_PER_MILLI)
-    .map(({ at, fault }) => ({ at, hosts: hostsOf({ when: { at }, fault }) }));
 }
 
 /** The healings that follow another one, with no fault between them. */

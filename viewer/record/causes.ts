@@ -27,8 +27,20 @@ export interface KnownCauses {
   readonly isComplete: boolean;
   /** The processes that the violation concerns, whether or not its text names them. */
   readonly processes: readonly string[];
+  readonly missed: readonly MissedWatch[];
   /** Listed as far as there is room. */
   readonly candidates: Candidates;
+}
+
+/** A watch whose node came and went unseen. */
+export interface MissedWatch {
+  /** The request that set the watch. */
+  readonly request: Call;
+  /** When the node was created. */
+  readonly at: number;
+  readonly label: string;
+  /** Those of the creation and the deletion. */
+  readonly zxids: readonly string[];
 }
 
 const FAULTS_MAX = 3;

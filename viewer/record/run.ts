@@ -21,6 +21,7 @@ import { markLastCause } from "./last-cause.ts";
 import type { Probe } from "./probe.ts";
 import { nameDeletedNodes, operationItems } from "./requests.ts";
 import { markTestCauses } from "./test-causes.ts";
+import type { Change } from "./watches.ts";
 import { changesOf, watchItems } from "./watches.ts";
 import { hostsIn } from "../../sim/timeline/subjects-in-text.ts";
 
@@ -34,7 +35,7 @@ export interface Run {
   /** Observes a simulation. Without it the recording has no packets and no server state. */
   readonly probe?: Probe | undefined;
   /** For a violation whose text does not say what led to it. */
-  readonly causes?: ((operations: Operations) => KnownCauses) | undefined;
+  readonly causes?: ((operations: Operations, changes: readonly Change[]) => KnownCauses) | undefined;
 }
 
 export function recordRun(run: Run): Recording {
@@ -97,7 +98,7 @@ export function recordRun(run: Run): Recording {
     const label = `completes the ${subjects.copiedAfter}, and its disk is copied`;
     insertInOrder(items, { kind: "event", lane: subjects.server!, at, label });
   }
-  const known = run.causes?.(operations);
+  const known = run.causes?.(operations, changes.changes);
   if (known === undefined) {
     const scope = violating && { subjects, named };
     markCauses(items, at, subjects, named.length > 0 ? named : clients.slice(0, 3), servers, scope);

@@ -4,10 +4,11 @@ import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import type { Item } from "../recording.ts";
 import { markCandidates } from "./candidates.ts";
-import type { KnownCauses } from "./causes.ts";
+import type { KnownCauses, MissedWatch } from "./causes.ts";
 import { markCauses, markKnownCauses } from "./causes.ts";
 import type { Commit } from "./commits.ts";
 import { formatUnanswered, isLate, lateCommitItem } from "./commits.ts";
+import { insertInOrder } from "./insert.ts";
 import { nameDeletedNodes, requestLabel } from "./requests.ts";
 import type { Change } from "./watches.ts";
 
@@ -32,8 +33,10 @@ export function markTestCauses(run: FailedRun, known: KnownCauses): void {
   const { items, requests, open, servers, at, subjects, named } = run;
   const blamed = [...known.calls].map((call) => requests.get(call)!);
   markKnownCauses(items, at, known, blamed, named, open, servers);
+  for (const missed of known.missed) markMissed(run, missed);
   const certain = new Set(items.filter(({ cause }) => cause === "step"));
   if (!known.isComplete) markCauses(items, at, subjects, [...new Set([...named, ...known.processes])], servers);
+  for (const missed of known.missed) unmarkUnseen(items, missed);
   const calls = new Map([...requests].map(([call, item]) => [item, call]));
   const withContext = (item: Item): Item[] => {
     const call = calls.get(item);
@@ -41,6 +44,19 @@ export function markTestCauses(run: FailedRun, known: KnownCauses): void {
   };
   markCandidates(items, known.candidates, { requests, certain, withContext });
   for (const [call, item] of requests) if (item.cause === "step") describeOutcome(run, call, item);
+}
+
+function markMissed({ items, requests }: FailedRun, { request, at, label }: MissedWatch): void {
+  requests.get(request)!.cause = "step";
+  insertInOrder(items, { kind: "event", lane: request.client, at, label, tone: "bad", cause: "step" });
+}
+
+/** The marks of the two changes would repeat the entry of the missed node. */
+function unmarkUnseen(items: readonly Item[], { request, zxids }: MissedWatch): void {
+  for (const item of items) {
+    const isUnseen = item.kind === "watch" && item.tone === "bad" && item.lane === request.client;
+    if (isUnseen && zxids.includes(item.zxid ?? "")) item.cause = "related";
+  }
 }
 
 /** Undefined unless the request was committed before the violation. */
