@@ -15,6 +15,7 @@ import { missedNodesIn } from "./missed-nodes.ts";
 import { missedWatchesAmong } from "./missed-watches.ts";
 import type { Strike } from "./nearby-requests.ts";
 import { candidatesIn } from "./nearby-requests.ts";
+import { fatalErrorOf } from "./thrown-errors.ts";
 
 export function knownCausesOf(runner: Runner, eventLog: EventLog, unsent: readonly UnsentCall[]): Run["causes"] {
   const { evidence, violation, clients } = runner;
@@ -40,6 +41,7 @@ export function knownCausesOf(runner: Runner, eventLog: EventLog, unsent: readon
   const disconnected = lostIn(violation)?.process;
   // The body only checks what the processes have done.
   const suspects = namesProcesses ? named : ran.filter((name) => name !== TEST);
+  const error = fatalErrorOf(runner, evidence);
   return (operations, changes) => ({
     ...causesIn(
       namesProcesses || disconnected ? { ...evidence, ran: [] } : evidence,
@@ -49,6 +51,7 @@ export function knownCausesOf(runner: Runner, eventLog: EventLog, unsent: readon
     ),
     isComplete: !namesProcesses,
     processes: named,
+    error,
     missed: missedWatchesAmong(missedNodesIn(history.connections, changes, at), {
       suspects,
       reads,

@@ -28,6 +28,7 @@ import { captureOutput } from "./console-output.ts";
 import { refusedAmong } from "./evidence.ts";
 import { knownCausesOf } from "./known-causes.ts";
 import { RequestPlaces } from "./request-places.ts";
+import { formatPlace } from "./thrown-errors.ts";
 import { readSettings } from "../base/settings.ts";
 import { TEST } from "../process/simulated-process.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
@@ -86,7 +87,11 @@ export class Recorder implements RunObserver {
     this.#places = new RequestPlaces(() => simulator.now);
     runtime.withPlace = this.#places.withPlace;
     runtime.traffic = new TrafficLog(history, this.#places.placeOf);
-    runner.onLog((process, text, source) => this.#eventLog.said(process, text, source));
+    runtime.resumedAt = this.#places.resumedAt;
+    runner.onLog((process, text, source) => {
+      const thrown = source === "error" ? runner.supervisorOf(process).thrown : undefined;
+      this.#eventLog.said(process, thrown === undefined ? text : text + formatPlace(thrown), source);
+    });
   }
 
   report(file: string | undefined, name: string, outcome: Outcome): RunReport {

@@ -55,6 +55,8 @@ export class RequestPlaces {
     this.#places.stop();
   }
 
+  readonly resumedAt = (process: object): string | undefined => this.#places.resumedAt(process);
+
   /** A host runs the event later, when its caller is no longer on the stack. */
   readonly withPlace = <T>(event: (cx: T) => void): ((cx: T) => void) => {
     const place = this.#places.current();

@@ -6,6 +6,7 @@
 import { createHook, executionAsyncResource } from "node:async_hooks";
 import type { AsyncHook } from "node:async_hooks";
 import { RUNNING } from "../platform/context.ts";
+import { sitesOf } from "../platform/frames.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
 import { callers, isOfTorture, isOwnFile, isUserSite } from "../platform/platform.ts";
 
@@ -17,21 +18,37 @@ const RESOURCE_STACKS_MAX = 50_000;
 /** The frames beyond this file's await the whole run. */
 const RUN_FILE = /[/\\]testing[/\\]run[/\\]run\.[jt]s:/;
 
+/** A line at which a process has started something, such as an `await` or a timer. */
+interface Start {
+  readonly process: object;
+  readonly place: string;
+}
+
 export class UserPlaces {
   /** From a position in the running code to its place in the source. */
   readonly #places: Map<string, string | undefined> = new Map();
   readonly #inherited: WeakMap<object, string> = new WeakMap();
+  /** By resource, unless it has only inherited its line. */
+  readonly #starts: WeakMap<object, Start> = new WeakMap();
+  /** By process. */
+  readonly #resumedAt: WeakMap<object, string> = new WeakMap();
   readonly #hook: AsyncHook;
   #stacks = 0;
 
   constructor() {
     this.#hook = createHook({
       init: (_id, type, _trigger, resource) => {
+        const process = RUNNING.getStore();
         // What arrives on a socket does not come from the line that connected it.
-        if (RUNNING.getStore() === undefined || type === "SimulatedSocket") return;
+        if (process === undefined || type === "SimulatedSocket") return;
         const own = this.#stacks++ < RESOURCE_STACKS_MAX ? this.#onStack(RESOURCE_FRAMES) : undefined;
         const place = own ?? this.#inherited.get(executionAsyncResource());
         if (place !== undefined) this.#inherited.set(resource, place);
+        if (own !== undefined) this.#starts.set(resource, { process, place: own });
+      },
+      before: () => {
+        const start = this.#starts.get(executionAsyncResource());
+        if (start !== undefined) this.#resumedAt.set(start.process, start.place);
       },
     }).enable();
   }
@@ -41,18 +58,36 @@ export class UserPlaces {
     return this.#onStack(REQUEST_FRAMES) ?? this.#inherited.get(executionAsyncResource());
   }
 
+  /** `file:line` of the promise that has just been rejected, or else of the `await` or timer that last resumed `process`. */
+  resumedAt(process: object): string | undefined {
+    if (this.#stacks > RESOURCE_STACKS_MAX) return undefined;
+    const start = this.#starts.get(executionAsyncResource());
+    return start?.process === process ? start.place : this.#resumedAt.get(process);
+  }
+
   stop(): void {
     this.#hook.disable();
   }
 
   #onStack(frames: number): string | undefined {
     const sites = callers(frames);
-    const site = sites.find((one) => (RUN_FILE.test(one) && isOwnFile(one)) || isApplication(one));
+    const site = sites.find((one) => isOfRun(one) || isApplication(one));
     if (site === undefined || isOwnFile(site) || isOfTorture(site)) return undefined;
     if (!this.#places.has(site))
       this.#places.set(site, placeIn(new Origin(undefined, frames + 2).stack)?.replace(/:\d+$/, ""));
     return this.#places.get(site);
   }
+}
+
+/** `file:line` of the innermost frame of the user's code in the stack of an error. Libraries come last. */
+export function lineIn(stack: string): string | undefined {
+  const frames = stack.split("\n");
+  const end = frames.findIndex((frame) => sitesOf(frame).some(isOfRun));
+  return placeIn(frames.slice(0, end < 0 ? undefined : end).join("\n"))?.replace(/:\d+$/, "");
+}
+
+function isOfRun(site: string): boolean {
+  return RUN_FILE.test(site) && isOwnFile(site);
 }
 
 function isApplication(site: string): boolean {

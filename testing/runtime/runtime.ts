@@ -99,6 +99,8 @@ export class Runtime<Process extends RunningProcess> {
   traffic: TrafficListener | undefined;
   /** In a recorded run: makes an event of a client or a socket remember the line that has caused it. */
   withPlace: (<T>(event: (cx: T) => void) => (cx: T) => void) | undefined;
+  /** In a recorded run: the line of the user's code at which a process last resumed. */
+  resumedAt: ((process: object) => string | undefined) | undefined;
   /** The run has ended; late callbacks have no effect. */
   over = false;
   readonly names: Addresses;

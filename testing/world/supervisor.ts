@@ -47,6 +47,12 @@ interface Run extends RunView {
   fail(property: string, error: unknown, source: Source): void;
 }
 
+export interface Thrown {
+  readonly error: unknown;
+  /** In a recorded run: `file:line`, for an error whose stack has no line of the user's code. */
+  readonly resumedAt?: string | undefined;
+}
+
 export class Supervisor {
   readonly process: SimulatedProcess;
   /** The timeout of each session that the process has opened, across restarts. */
@@ -60,6 +66,8 @@ export class Supervisor {
   /** Its `main` has returned false, which a test that is written like a fast-check property means as a failure. */
   hasReturnedFalse = false;
   lastFailedAt: Millis = 0;
+  /** The last error that has ended the process. */
+  thrown: Thrown | undefined;
   /** How long it stays down after the next SIGTERM. */
   downAfterStop: Millis = Infinity;
   readonly #runner: Run;
@@ -261,6 +269,7 @@ export class Supervisor {
         return this.#exit(actor, down);
       }
     }
+    this.thrown = { error, resumedAt: runner.backend.runtime.resumedAt?.(actor) };
     // An exit that follows the listener stands for the error that the listener has received.
     const reason = isExit ? (actor.handledError ?? error) : error;
     if (this.#isRedeploying && !isBug(error)) {

@@ -27,10 +27,15 @@ export interface KnownCauses {
   readonly isComplete: boolean;
   /** The processes that the violation concerns, whether or not its text names them. */
   readonly processes: readonly string[];
+  /** The error that has failed the run. */
+  readonly error: Note | undefined;
   readonly missed: readonly MissedWatch[];
   /** Listed as far as there is room. */
   readonly candidates: Candidates;
 }
+
+/** An event that the log of the run does not have. */
+export type Note = Pick<Item, "lane" | "at" | "label">;
 
 /** A watch whose node came and went unseen. */
 export interface MissedWatch {
@@ -126,7 +131,7 @@ export function markCauses(
 export function markKnownCauses(
   items: Item[],
   at: number,
-  { serverTxns, ran, ranAt, isComplete }: KnownCauses,
+  { serverTxns, ran, ranAt, isComplete, error }: KnownCauses,
   requests: readonly Item[],
   named: readonly string[],
   open: ReadonlySet<Item>,
@@ -145,7 +150,7 @@ export function markKnownCauses(
         ? item.end === ranAt && !open.has(item)
         : item.at === ranAt && (item.kind === "section" || (item.end === undefined && item.to === undefined));
     const own = past.filter((item) => item.lane === lane && isThen(item)).slice(-STEP_ITEMS_MAX);
-    if (own.length === 0) {
+    if (own.length === 0 && !(error?.lane === lane && error.at === ranAt)) {
       own.push({
         kind: "event",
         lane,

@@ -24,6 +24,8 @@ export interface Fact {
   readonly client?: string;
   /** The hosts, and the links as `from>to`, on which an injected fault had an effect. */
   readonly affected?: readonly string[];
+  /** Of a crash that stands for the exit of a process: the error that the process has thrown. */
+  readonly error?: Item | undefined;
 }
 
 /** Beside the items, because a run page stores those. */

@@ -5,7 +5,7 @@
 import { formatSession, formatZxid } from "../../sim/base/names.ts";
 import { targetsOf } from "../../sim/faults/table.ts";
 import type { FaultEvent, LineSource, RunEvent } from "../../sim/timeline/event-log.ts";
-import { formatFaultEvent } from "../../sim/timeline/event-log.ts";
+import { ERROR_EXITS, formatFaultEvent } from "../../sim/timeline/event-log.ts";
 import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Item, Tone } from "../recording.ts";
 import type { RoleName } from "../../core/actor.ts";
@@ -34,6 +34,8 @@ export class HostItems {
   readonly #epochs = new Map<string, number>();
   readonly #committed = new Set<number>();
   readonly #sessions = new Map<string, bigint>();
+  /** The last error of each process. */
+  readonly #errors = new Map<string, Item>();
   /** The fault bands that end when all faults heal. */
   readonly #lasting: Item[] = [];
 
@@ -135,7 +137,9 @@ export class HostItems {
     if (fault.kind === "heal") return this.#lasting.splice(0).forEach((band) => close(band, at));
     const label = formatFaultEvent(event);
     // A real run does not measure effects.
-    const fact: Fact = { type: "injected", affected: this.#probe?.affectedBy(event) ?? targetsOf(fault) };
+    const affected = this.#probe?.affectedBy(event) ?? targetsOf(fault);
+    const error = fault.kind === "crash" && ERROR_EXITS.has(event.scheduled) ? this.#errors.get(fault.host) : undefined;
+    const fact: Fact = { type: "injected", affected, error };
     if ("down" in fault && fault.kind !== "oldDisk") return this.#goDown(fault.host, at, label, fact);
     for (const lane of new Set(targetsOf(fault))) {
       // The sides of a partition get different colors.
@@ -150,6 +154,11 @@ export class HostItems {
   /** `exclusive` of the testing kit logs "enters NAME" and "leaves NAME". So does a program under `chaos`, without a source. */
   #onLog(lane: string, at: number, text: string, source: LineSource = "section"): void {
     close(this.#down.get(lane), at);
+    if (source === "error") {
+      const error: Item = { kind: "event", lane, at, label: text };
+      this.#errors.set(lane, error);
+      return void this.items.push(error);
+    }
     if (source !== "section") return this.#point(lane, at, text);
     const [, verb, name] = /^(enters|leaves) (.*)/.exec(text) ?? [];
     const label = `holds ${name}`;

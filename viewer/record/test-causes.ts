@@ -8,6 +8,7 @@ import type { KnownCauses, MissedWatch } from "./causes.ts";
 import { markCauses, markKnownCauses } from "./causes.ts";
 import type { Commit } from "./commits.ts";
 import { formatUnanswered, isLate, lateCommitItem } from "./commits.ts";
+import { factOf } from "./facts.ts";
 import { insertInOrder } from "./insert.ts";
 import { nameDeletedNodes, requestLabel } from "./requests.ts";
 import type { Change } from "./watches.ts";
@@ -34,13 +35,17 @@ export function markTestCauses(run: FailedRun, known: KnownCauses): void {
   const blamed = [...known.calls].map((call) => requests.get(call)!);
   markKnownCauses(items, at, known, blamed, named, open, servers);
   for (const missed of known.missed) markMissed(run, missed);
+  if (known.error !== undefined) insertInOrder(items, { ...known.error, kind: "event", tone: "bad", cause: "step" });
   const certain = new Set(items.filter(({ cause }) => cause === "step"));
   if (!known.isComplete) markCauses(items, at, subjects, [...new Set([...named, ...known.processes])], servers);
   for (const missed of known.missed) unmarkUnseen(items, missed);
   const calls = new Map([...requests].map(([call, item]) => [item, call]));
+  const errors = errorsOfExits(items);
   const withContext = (item: Item): Item[] => {
     const call = calls.get(item);
-    return call === undefined ? [item] : [item, ...lateCommitOf(run, call)];
+    if (call !== undefined) return [item, ...lateCommitOf(run, call)];
+    const error = errors.get(item);
+    return error === undefined ? [item] : [error, item];
   };
   markCandidates(items, known.candidates, { requests, certain, withContext });
   for (const [call, item] of requests) if (item.cause === "step") describeOutcome(run, call, item);
@@ -57,6 +62,19 @@ function unmarkUnseen(items: readonly Item[], { request, zxids }: MissedWatch): 
     const isUnseen = item.kind === "watch" && item.tone === "bad" && item.lane === request.client;
     if (isUnseen && zxids.includes(item.zxid ?? "")) item.cause = "related";
   }
+}
+
+/** The error behind each marked exit, unless an earlier one of its process had the same. */
+function errorsOfExits(items: readonly Item[]): Map<Item, Item> {
+  const errors = new Map<Item, Item>();
+  const lastLabels = new Map<string, string>();
+  for (const exit of items) {
+    const error = exit.cause === "step" ? factOf(exit, "injected")?.error : undefined;
+    if (error === undefined || lastLabels.get(exit.lane) === error.label) continue;
+    lastLabels.set(exit.lane, error.label);
+    errors.set(exit, error);
+  }
+  return errors;
 }
 
 /** Undefined unless the request was committed before the violation. */

@@ -101,7 +101,7 @@ test("an assertion of the body: the write to the node that it read", async () =>
     await world.sleep(20);
     expect(world.tree().get("/a")!.data).toBe("new");
   });
-  expect(causes).toEqual(matching(/^ann creates \/a with "old": OK/, /^test runs after a timer/));
+  expect(causes).toEqual(matching(/^ann creates \/a with "old": OK/, /^test throws AssertionError/));
 });
 
 test("an uncaught CONNECTIONLOSS suggests handling it, or restartAfter; another error does not", async () => {
@@ -136,7 +136,9 @@ test("a lost connection in the body: the request that lost it", async () => {
     world.loseReply("test");
     await zk.create("/a");
   });
-  expect(causes.filter((cause) => !cause.endsWith("are reset."))).toEqual(matching(/^test creates \/a: .*reply/));
+  expect(causes.filter((cause) => !cause.endsWith("are reset."))).toEqual(
+    matching(/^test creates \/a: .*reply/, /^test throws .*CONNECTIONLOSS/),
+  );
 });
 
 test.each(
