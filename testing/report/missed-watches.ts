@@ -24,12 +24,13 @@ export interface Clues {
 
 /** `missed` are in order of time. A watch is listed once, with its last missed node. */
 export function missedWatchesAmong(missed: readonly MissedNode[], clues: Clues): MissedWatch[] {
+  const latest = relevantAmong(missed, clues).toReversed();
+  // A process that renews its watch reads the state again, which is enough for most programs.
+  const ranked = [...latest.filter(({ end }) => end === "restored"), ...latest.filter(({ end }) => end === "renewed")];
   const byWatch = new Map<string, MissedNode>();
-  for (const node of relevantAmong(missed, clues).toReversed()) {
+  for (const node of ranked) {
     const key = `${node.request.client} ${formatWatch(node.watch)}`;
-    const later = byWatch.get(key);
-    // A restored watch may be renewed too, but its first gap is the one that hid the node.
-    if (later === undefined || (later.created === node.created && node.endsAt < later.endsAt)) byWatch.set(key, node);
+    if (!byWatch.has(key)) byWatch.set(key, node);
   }
   return [...byWatch.values()].slice(0, WATCHES_MAX).map(describe);
 }
