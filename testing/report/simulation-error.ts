@@ -13,7 +13,11 @@ import type { Violation } from "../base/violation.ts";
  *   `world.tree`;
  * - the last faults, each with the requests and watch events of its process just before and after it;
  * - the writes that lost their reply, or that failed before the client could send them;
- * - the last request of a process that hangs or fails, and the writes that decided its result.
+ * - the last request of a process that hangs or fails, and the writes that decided its result;
+ * - the commit of a listed write, if it came more than 50 ms after the call, or after the client had reconnected;
+ * - up to two watches whose node came and went before the watch was restored or set again;
+ * - the error of a process or a condition, `at` its line. If its stack has no line of your code, as with a thrown
+ *   string, it comes `after` the line at which the process last resumed.
  *
  * A request of a recipe has the line that called or started the recipe. With another client library, a request has no
  * line if the library kept it in a queue until it had a connection.
