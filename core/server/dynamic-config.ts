@@ -10,13 +10,14 @@
  * contacts them again.
  */
 import type { Context, DirectoryName, FileName } from "../actor.ts";
-import { ZXID_ZERO, zxidHex } from "../base/zxid.ts";
+import { parseZxidHex, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { encodeUtf8 } from "../jute/utf8.ts";
+import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
 import { StorageError } from "../storage/disk/disk-runner.ts";
+import { entriesOf } from "../storage/disk/listing.ts";
 import { replaceFile } from "../storage/disk/small-file.ts";
 import { editStaticConfig, namesDynamicFile } from "./static-config.ts";
 import { logRefusal } from "../base/invalid.ts";
@@ -61,13 +62,23 @@ export class DynamicConfigFiles {
     if (this.#configFile !== undefined) yield* io.outcome(io.cx.syncDirectory(DIRECTORY));
   }
 
-  get idle(): boolean {
-    return this.#job === undefined;
+  /** The configuration in the earliest dynamic file with a version from `from` on, and below `before`. They are never removed. */
+  *readEarlier(io: DiskIo, from: number, before: Zxid): DiskJob<QuorumConfig | undefined> {
+    const staticName = this.#configFile;
+    if (staticName === undefined) return undefined;
+    const versions = entriesOf(yield* io.must(io.cx.list(DIRECTORY))).flatMap(({ name }) => {
+      const version = parseZxidHex(name.slice(name.lastIndexOf(".") + 1));
+      return version !== undefined && name === dynamicFileName(staticName, version) ? version : [];
+    });
+    const [version] = versions.filter((one) => one >= from && one < before).sort((a, b) => a - b);
+    if (version === undefined) return undefined;
+    const { bytes } = yield* io.bytes(io.cx.readAt(fileOf(dynamicFileName(staticName, version)), 0, STATIC_FILE_MAX));
+    const config = QuorumConfig.parse(decodeUtf8(bytes, 0, bytes.length));
+    return "error" in config ? undefined : config;
   }
 
-  /** The active configurations that are being written, or wait for that. */
-  get activating(): QuorumConfig[] {
-    return [this.#job, ...this.#waiting].flatMap((job) => (job?.kind === "activate" ? job.config : []));
+  get idle(): boolean {
+    return this.#job === undefined;
   }
 
   /** `config` was proposed to this server, and is newer than all before. */

@@ -4,7 +4,7 @@
  * configurations from other servers are ignored. Snapshots and logs may be copied from another ensemble, so a
  * configuration found in them is used ("counts") only if this ensemble proposed it (`isOwn`; own-members.ts decides).
  */
-import type { Context, Millis } from "../actor.ts";
+import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -14,13 +14,12 @@ import type { Bugs } from "../mutants.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import { QuorumView } from "../quorum/view.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
-import { StorageError } from "../storage/disk/disk-runner.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { roleAfterReconfig } from "../zab/reconfig.ts";
 import type { Role } from "../zab/role.ts";
 import { DynamicConfigFiles } from "./dynamic-config.ts";
 import type { FoundData } from "./own-members.ts";
-import { OwnMembers, replacesAll } from "./own-members.ts";
+import { OwnMembers } from "./own-members.ts";
 import type { Audit } from "../verify.ts";
 
 const NEWER_CONFIG_IN_DATA =
@@ -28,9 +27,6 @@ const NEWER_CONFIG_IN_DATA =
 const OTHER_CONFIG_IN_DATA =
   "the data comes from an ensemble with other members; those in the configuration files count";
 const OTHER_CONFIG_AT_LEADER = "the configuration belongs to the history that is set aside; the leader's replaces it";
-const RECONFIG_ONLY_IN_LOG =
-  "a restart needs the last reconfig from the log, until ownMembers or the configuration files can be written";
-const WRITES_POLL: Millis = 10;
 
 export class Membership {
   readonly view: QuorumView;
@@ -46,7 +42,7 @@ export class Membership {
     const { ensemble, serverId } = config;
     invariant(ensemble !== undefined, "a member has an ensemble");
     this.#enabled = config.reconfigEnabled;
-    this.#own = new OwnMembers(disk);
+    this.#own = new OwnMembers(disk, (io, from, before) => this.#files.readEarlier(io, from, before));
     this.#files = new DynamicConfigFiles(config, disk, (cx, written) => this.#own.onWritten(cx, written));
     this.#bugs = bugs;
     const current = QuorumConfig.parse(ensemble.members);
@@ -138,22 +134,6 @@ export class Membership {
     const logged = configIn(tree)?.version ?? ZXID_ZERO;
     if (logged > this.view.lastSeen.version) this.#initConfigNode(cx, tree);
     this.#own.onServing(cx, packZxid(epoch, 0));
-  }
-
-  /**
-   * A snapshot of `tree` hides the txn of its configuration. So it waits for the writes that record earlier ones, and is
-   * refused if a start would then return to members that have been replaced.
-   */
-  *approveSnapshot(io: DiskIo, tree: DataTree): DiskJob {
-    const logged = this.#enabled ? configIn(tree) : undefined;
-    if (logged === undefined) return;
-    const own = this.#own;
-    if (own.needsTxnOf(logged)) own.file.store(io.cx);
-    const isReplaced = (config: QuorumConfig): boolean => replacesAll(logged, config);
-    const isUndecided = (): boolean =>
-      this.#files.activating.some(isReplaced) || (own.needsTxnOf(logged) && (this.isWriting || own.file.isWriting));
-    while (isUndecided()) yield* io.sleep(WRITES_POLL);
-    if (own.needsTxnOf(logged)) throw new StorageError(RECONFIG_ONLY_IN_LOG);
   }
 
   /** Drops the pending configuration at the operator's command, although the log contains it. */

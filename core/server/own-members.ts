@@ -10,8 +10,8 @@
  * which the server then serves. But the record may lag behind a dynamic file or `.dynamic.next`, and 0.1.0 kept none.
  * In those cases a configuration also counts if it has a member at the same address as the files do. Data without a
  * configuration, such as a member's first snapshot and its logs, gives no reason to doubt a record that lags. Nor does
- * a reconfig txn that has replaced exactly the files' configuration, even if it keeps none of the members. A snapshot
- * would hide that txn, so the member keeps none until the record or the files are written.
+ * a reconfig txn that has replaced exactly the files' configuration, even if it keeps none of the members. And a record
+ * that has the members of an earlier dynamic file of this server was not copied, whatever the data holds.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";
@@ -43,13 +43,18 @@ export interface FoundData {
   readonly wasMember: boolean;
 }
 
+/** Reads the earliest of this server's dynamic files with a version from `from` on, and below `before`. */
+type ReadEarlier = (io: DiskIo, from: number, before: Zxid) => DiskJob<QuorumConfig | undefined>;
+
 export class OwnMembers {
   readonly file: SmallFileWriter;
+  readonly #readEarlier: ReadEarlier;
   /** The first zxid of this ensemble. Infinity while the data has not been served under the configured members. */
   #since = 0;
   #last: QuorumConfig = QuorumConfig.EMPTY;
 
-  constructor(disk: DiskRunner) {
+  constructor(disk: DiskRunner, readEarlier: ReadEarlier) {
+    this.#readEarlier = readEarlier;
     this.file = new SmallFileWriter(
       disk,
       OWN_MEMBERS,
@@ -81,7 +86,11 @@ export class OwnMembers {
     const isNearby = hasMembers ? sharesAddress(own, logged) : since !== undefined && isDamaged !== true;
     const followsFiles = since !== undefined && replaced?.text() === own.text();
     const isUnchanged = checksum === checksumOf(own) && own.version >= version;
-    if (!isUnchanged && !(mayLackRecord && (isNearby || followsFiles))) this.#since = isEmpty ? 0 : Infinity;
+    if (!isUnchanged && !(mayLackRecord && (isNearby || followsFiles))) {
+      const mayLag = since !== undefined && own.version > version && !isEmpty;
+      const earlier = mayLag ? yield* this.#readEarlier(io, version, own.version) : undefined;
+      if (earlier === undefined || checksumOf(earlier) !== checksum) this.#since = isEmpty ? 0 : Infinity;
+    }
     this.#last = own;
     // If this fails, the next start comes to the same result.
     if (text === this.#text || (yield* attempt(writeSmallFile(io, OWN_MEMBERS, this.#text))) === undefined)
@@ -92,14 +101,6 @@ export class OwnMembers {
   onWritten(cx: Context, config: QuorumConfig): void {
     this.#last = config;
     this.file.store(cx);
-  }
-
-  /**
-   * Whether a start would not count `logged` if no reconfig txn in the logs showed where it came from. That is so if it
-   * keeps none of the files' members, while the record lags behind the files.
-   */
-  needsTxnOf(logged: QuorumConfig): boolean {
-    return replacesAll(logged, this.#last) && this.file.stored !== this.#text;
   }
 
   /** Configurations from the zxid `first` on belong to this ensemble. */
@@ -118,11 +119,6 @@ export class OwnMembers {
     const since = this.#since === Infinity ? "none" : zxidHex(this.#since as Zxid);
     return `since ${since}\nlists ${zxidHex(this.#last.version).padStart(VERSION_DIGITS, "0")} ${checksumOf(this.#last)}\n`;
   }
-}
-
-/** Whether `later` is the newer configuration, and keeps none of the members of `earlier`. */
-export function replacesAll(later: QuorumConfig, earlier: QuorumConfig): boolean {
-  return later.version > earlier.version && !sharesAddress(earlier, later);
 }
 
 /** Whether some member has the same id and address in both. Wildcard addresses prove nothing, and are ignored. */

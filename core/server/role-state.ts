@@ -52,7 +52,7 @@ export class RoleState {
     this.state = { config, limits, tree, sessions, watches, auth, stats, bugs, ...bugsByName(bugs) };
     this.apply = new ApplyStage(this.state, undefined, replies);
     this.reads = new Reads(this.state, replies);
-    this.snapshots = new Snapshots(this.state, parts.disk, now, (io) => parts.approveSnapshot(io, tree));
+    this.snapshots = new Snapshots(this.state, parts.disk, now);
   }
 
   /** From now on expired sessions, containers and TTL nodes are removed through `proposer`. */

@@ -14,13 +14,11 @@ import type { InFlight, Request } from "../pipeline/request.ts";
 import { ServerStats } from "../pipeline/stats.ts";
 import { plantedReplies } from "../planted/server-clients.ts";
 import { OpCode } from "../protocol/op-codes.ts";
-import type { DiskIo, DiskJob } from "../storage/disk/disk-runner.ts";
 import { DiskRunner } from "../storage/disk/disk-runner.ts";
 import type { PortServer } from "./clients/port.ts";
 import { ClientPort } from "./clients/port.ts";
 import type { ServerFacts } from "./monitoring/monitor.ts";
 import { Monitor } from "./monitoring/monitor.ts";
-import type { DataTree } from "../tree/data-tree.ts";
 import type { Audit } from "../verify.ts";
 
 export class ServerParts {
@@ -65,9 +63,6 @@ export class ServerParts {
     if (unknown !== "") cx.halt(EXIT_INVALID_INVOCATION, `enforce.auth.schemes names unknown schemes: ${unknown}`);
     return unknown === "";
   }
-
-  /** Ends when a snapshot of `tree` may get its name. Throws a StorageError if it may not. */
-  *approveSnapshot(_io: DiskIo, _tree: DataTree): DiskJob {}
 
   /** Tells the client port that the txn or sync of `request` has been applied. */
   onApplied(cx: Context, request: Request): void {

@@ -23,7 +23,6 @@ import type { Audit } from "../verify.ts";
 export class Snapshots {
   readonly #state: ServerState;
   readonly #disk: DiskRunner;
-  readonly #approve: SnapshotWriter["approve"];
   #current: { readonly writer: SnapshotWriter; readonly job: RunningJob } | undefined;
   #purging: { isAbandoned: boolean } | undefined;
   #purgeAt: Millis;
@@ -35,8 +34,7 @@ export class Snapshots {
    */
   wasDropped = false;
 
-  constructor(state: ServerState, disk: DiskRunner, now: Millis, approve?: SnapshotWriter["approve"]) {
-    this.#approve = approve;
+  constructor(state: ServerState, disk: DiskRunner, now: Millis) {
     this.#state = state;
     this.#disk = disk;
     this.#purgeAt = state.config.purgeInterval > 0 ? now : Infinity;
@@ -69,7 +67,6 @@ export class Snapshots {
     const { tree, sessions, config, limits, bugs, stats } = this.#state;
     const startedAt = cx.now;
     const writer = new SnapshotWriter(tree, sessions.committed(), zxid, config, bugs);
-    writer.approve = this.#approve;
     function* write(io: DiskIo): DiskJob {
       yield* io.sleep(0);
       yield* writer.write(io, SNAPSHOT_SLICE_PAUSE, limits.snapshotNodesPerEvent);

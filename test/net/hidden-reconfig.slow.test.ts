@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { logs } from "./changed-files.ts";
 import { eventually, leaderFirst, startAll, threeSites } from "./site.ts";
 
-test("a member takes no snapshot that would make it lead the members that were replaced", async () => {
+test("after a snapshot and a restart, a member does not lead the members that were replaced", async () => {
   const lines = ["reconfigEnabled=true", "standaloneEnabled=false", "skipACL=yes", "snapCount=10", "tickTime=200"];
   const sites = await threeSites(lines, { ids: [1, 2] });
   const [first, second] = sites;
@@ -29,8 +29,9 @@ test("a member takes no snapshot that would make it lead the members that were r
   refused = /ownMembers$|zoo\.cfg/;
   await leaveOnly(2);
   const zk = await second.connect();
+  first.log = "";
   for (let i = 0; i < 30; i++) await zk.create(`/n${i}`);
-  await logs(first, "a restart needs the last reconfig from the log");
+  await logs(first, "took a snapshot");
   await first.server.kill();
   first.log = "";
   await first.start();

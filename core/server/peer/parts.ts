@@ -5,11 +5,9 @@ import { invariant } from "../../invariant.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { InFlight } from "../../pipeline/request.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import type { DiskIo, DiskJob } from "../../storage/disk/disk-runner.ts";
 import { Epochs } from "../../storage/member/epochs.ts";
 import { Lineage } from "../../storage/member/lineage-file.ts";
 import { RecoveryCell } from "../../storage/member/recovery-events.ts";
-import type { DataTree } from "../../tree/data-tree.ts";
 import { Restore } from "../../zab/restore.ts";
 import type { PortServer } from "../clients/port.ts";
 import { Contacts } from "../../quorum/contacts.ts";
@@ -44,10 +42,6 @@ export class PeerParts extends ServerParts {
 
   get view(): QuorumView {
     return this.membership.view;
-  }
-
-  override approveSnapshot(io: DiskIo, tree: DataTree): DiskJob {
-    return this.membership.approveSnapshot(io, tree);
   }
 
   override verify(audit: Audit, inFlight: InFlight): void {

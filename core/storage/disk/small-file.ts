@@ -52,10 +52,6 @@ export class SmallFileWriter {
     this.#onFailure = onFailure;
   }
 
-  get isWriting(): boolean {
-    return this.#isWriting;
-  }
-
   /** Writes the file again if it is `lost`. */
   *rewrite(io: DiskIo, lost: ReadonlySet<FileName>): DiskJob {
     if (!lost.has(this.#file)) return;

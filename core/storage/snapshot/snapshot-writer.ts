@@ -68,8 +68,6 @@ export class SnapshotWriter {
   size = 0;
   /** Set it before writing, unless the tree is exactly that of its last txn. */
   fuzzyEnd: FuzzyEnd | undefined;
-  /** Runs once the file has all its content, and can still be abandoned. It may wait, or refuse the file with an error. */
-  approve: ((io: DiskIo) => DiskJob) | undefined;
 
   /** `sessions` are those of committed createSession txns; `zxid` is the last txn applied. Both as of now. */
   constructor(
@@ -157,7 +155,6 @@ export class SnapshotWriter {
     }
     if (syncing !== undefined) yield* io.must(syncing);
     if (!this.#bugs.snapshotNotSynced) yield* io.must(io.cx.sync(this.#temporary));
-    if (this.approve !== undefined) yield* this.approve(io);
     this.isFinishing = true;
   }
 

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../core/base/zxid.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
+import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
 import { OwnMembers } from "../../../core/server/own-members.ts";
 import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
 import { runJob } from "../../support/disk-jobs.ts";
@@ -17,7 +18,8 @@ const LOGGED = members("a b c d e", z(1, 9));
 /** Starts a server on `disk`. `counts`: it takes {@link LOGGED} for proposed. */
 function start(disk: MemoryDisk, own: QuorumConfig, found = {}) {
   const runner = new DiskRunner();
-  const record = new OwnMembers(runner);
+  const files = new DynamicConfigFiles({ ensemble: { configFile: "zoo.cfg" } }, runner);
+  const record = new OwnMembers(runner, (...range) => files.readEarlier(...range));
   runJob(disk, (io) => record.load(io, own, { isEmpty: false, logged: LOGGED, wasMember: false, ...found }));
   const serve = (epoch: number) => (disk.event((cx) => record.onServing(cx, z(epoch, 0))), disk.settle(runner));
   const wrote = (config: QuorumConfig) => (disk.event((cx) => record.onWritten(cx, config)), disk.settle(runner));
@@ -71,16 +73,20 @@ test("beside a record that lags, a reconfig of all members counts only if it rep
   expect(start(new MemoryDisk(), dynamic, { replaced: dynamic }).counts).toBe(false);
 });
 
-test("while its record lags, a member needs the txn of a reconfig of all members", () => {
-  const disk = founded();
-  const { record, wrote } = start(disk, members("a b c"));
-  const needsTxnOf = (config) => record.needsTxnOf(config);
-  expect(needsTxnOf(members("x y z", z(1, 4))), "the record is that of the files").toBe(false);
-  disk.capacity = 0;
-  wrote(members("a b", z(1, 4)));
-  expect([members("a b", z(1, 4)), members("a y", z(1, 5))].map(needsTxnOf)).toEqual([false, false]);
-  expect(needsTxnOf(members("x y", z(1, 5)))).toBe(true);
-});
+test.each([
+  ["the first has the record's members", { "100000000": "a b c", "100000002": "a b" }, true],
+  ["they are another ensemble's", { "100000000": "x y" }, false],
+  ["only a later one has the record's members", { "100000000": "x y", "100000002": "a b c" }, false],
+  ["the one in use has been edited, and a later one has the record's members", { "100000005": "a b c" }, false],
+])(
+  "beside a record that lags, a reconfig of all members counts by the earlier dynamic files: %s",
+  (_, files, counts) => {
+    const disk = founded();
+    for (const [version, hosts] of Object.entries(files))
+      disk.write(`conf/zoo.cfg.dynamic.${version}`, Buffer.from(members(hosts).linesForFile().join("\n")));
+    expect(start(disk, members("x y z", z(1, 4))).counts).toBe(counts);
+  },
+);
 
 test("a reconfig in data copied from another ensemble is ignored, and this ensemble's later ones apply", () => {
   const disk = new MemoryDisk();

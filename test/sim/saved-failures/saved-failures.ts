@@ -18,22 +18,15 @@ const DRAIN_RENEWS_NOTHING = patch(
   "serverEnd.drainedWhilePausedAt",
   "undefined",
 );
+const EARLIER_FILES_UNREAD = patch("S1", "core/server/own-members.js", "«mayLag» ? yield*", "false");
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "member-of-an-unused-ensemble-misses-the-joined-voters": {
     bug: patch("R4", "core/server/data-loss/rejoin.js", '"joined" in peer', "false"),
   },
-  // With the bug, a snapshot is judged when it begins, and does not wait.
-  "snapshot-comes-due-while-the-members-are-recorded": {
-    bug: {
-      violates: "L4",
-      edits: [
-        { file: "core/server/snapshots.js", find: "io.sleep(0)", replace: "writer.approve(io)" },
-        { file: "core/server/membership.js", find: "while («isUndecided()»)", replace: "false" },
-      ],
-    },
-  },
+  "snapshot-hides-a-reconfig-of-all-members": { bug: EARLIER_FILES_UNREAD },
+  "configuration-is-renamed-and-not-synced": { bug: EARLIER_FILES_UNREAD },
   "handover-drops-the-report-of-a-new-voter": {
     bug: patch("R4", "core/server/peer/lifecycle.js", "joined.hasNews = «true»", "this.rejoin.joined.hasNews"),
   },
