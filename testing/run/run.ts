@@ -160,6 +160,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   coverage.known = runner.violation && matchKnown(plan.known ?? [], runner.violation);
   if (coverage.known !== undefined && !coverage.hasFaults) coverage.warnings.raise("known-without-fault", coverage);
   const violation = coverage.known === undefined && runner.hasFailed ? runner.violation : undefined;
+  if (plan.isAddedOutage === true && violation === undefined) coverage.warnings.demoteToNotices();
   return { violation, faults, drawn, lasted: runner.now, coverage };
 }
 

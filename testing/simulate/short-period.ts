@@ -2,7 +2,7 @@
 import { tickTimeOf } from "../backend/server-settings.ts";
 import { CLIENT_FAULTS } from "../faults/faults.ts";
 import type { Owners } from "../state/expiry-room.ts";
-import { allowsExpiry, periodWithExpiry, withoutNode } from "../state/expiry-room.ts";
+import { allowsExpiry, periodFor, periodWithExpiry, withoutNode } from "../state/expiry-room.ts";
 import type { RunOptions } from "../state/plan.ts";
 import { warning } from "../warnings/warning.ts";
 import type { Warning } from "../warnings/warning.ts";
@@ -18,7 +18,13 @@ export function describeShortPeriod(options: RunOptions, owners: Owners): Warnin
     return undefined;
 
   const needed = periodWithExpiry(owners.all, tickTime);
-  const ofNode = { period, role: last.role, time: last.at, granted: last.session, needed };
+  const ofNode = {
+    period,
+    role: last.role,
+    time: last.at,
+    granted: last.session,
+    needed: needed ?? periodFor(owners.all, tickTime),
+  };
   const granted = [...owners.sessions].find((session) => !allowsExpiry(period, withoutNode(session), tickTime));
   if (granted === undefined)
     return warning(needed === undefined ? "node-outlasts-any-period" : "node-outlasts-period", ofNode);

@@ -19,11 +19,16 @@ export function allowsExpiry(period: Millis, { at, session }: Owner, tickTime: M
   return period - at > session + tickTime;
 }
 
+/** A round period in which all the sessions can expire, with time for the harm to show. */
+export function periodFor(owners: readonly Owner[], tickTime: Millis): Millis {
+  const ofOne = ({ at, session }: Owner): Millis =>
+    Math.round(at / 1000) * 1000 + Math.max(scaled(FAULT_PERIOD, { sessionTimeout: session }), session + 2 * tickTime);
+  return Math.max(...owners.map(ofOne));
+}
+
 /** A `faultPeriod` that leaves out the long outage, and in which all the sessions can expire. Undefined if there is none. */
 export function periodWithExpiry(owners: readonly Owner[], tickTime: Millis): Millis | undefined {
-  const periodFor = ({ at, session }: Owner): Millis =>
-    Math.round(at / 1000) * 1000 + Math.max(scaled(FAULT_PERIOD, { sessionTimeout: session }), session + 2 * tickTime);
-  const period = periodWithoutOutage(Math.max(...owners.map(periodFor)));
+  const period = periodWithoutOutage(periodFor(owners, tickTime));
   return owners.every((owner) => allowsExpiry(period, owner, tickTime)) ? period : undefined;
 }
 

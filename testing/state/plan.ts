@@ -80,7 +80,7 @@ export interface RunPlan extends RunOptions, BackendOptions {
   readonly fatalError?: string | undefined;
   /** The failure that a warning or another build has saved. The test has asked for that run, so the failure counts. */
   readonly recorded?: { readonly property: string; readonly at: Millis } | undefined;
-  /** The search has added this run to lose an earlier write. An undecided failure in it is only a notice. */
+  /** The search has added this run to lose an earlier write. Its warnings are only notices. */
   readonly isAddedOutage?: boolean;
   readonly search?: RunSearch | undefined;
   /** Surrounds every run, also those that shrink or repeat a failure. */

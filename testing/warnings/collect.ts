@@ -26,6 +26,10 @@ export class RunWarnings {
   refute(key: string): void {
     this.refuted.add(key);
   }
+  /** None of the warnings so far will fail a test, unless another run raises it too. */
+  demoteToNotices(): void {
+    for (const [text, one] of this.raised) this.raised.set(text, { ...one, level: "notice" });
+  }
   /** For the report of a failure. */
   get notes(): string[] {
     return [...this.raised.values()].filter(({ level }) => level === "unsound").map(({ text }) => text);

@@ -43,7 +43,7 @@ const assertsInTime = (weak) => writesLetters("abcd", weak, () => assert.fail("t
 test("an undecided failure at an earlier write is a notice, and its saved run fails as a regression", async () => {
   const [notice, ...others] = await warningsOf({}, assertsInTime("a"));
   expect(others).toEqual([]);
-  expect(notice).toMatch(/^Undecided: AssertionError.*lost an earlier write/);
+  expect(notice).toMatch(/^Undecided: AssertionError.*option regressions/);
   const [, file] = /VIVARIUM_REPLAY=(\S+\.json)/.exec(notice);
   expect(await messageOf(simulate({ ...OPTIONS, regressions: [file] }, assertsInTime("a")))).toContain("too late");
 });
@@ -52,6 +52,21 @@ test.each(["undecided", "ann failed in a long outage of ZooKeeper, and", "undeci
   'the entry "%s" of intended silences that notice',
   async (entry) => expect(await warningsOf({ intended: [entry] }, assertsInTime("a"))).toEqual([]),
 );
+
+const catchesAssertion = () => {
+  try {
+    assert.fail("too late");
+  } catch {
+    throw Object.assign(new Error("starts again"), { code: "SESSIONEXPIRED" });
+  }
+};
+
+test("another warning that only such an outage causes is a notice too", async () => {
+  const warnings = await warningsOf({}, writesLetters("abcd", "a", catchesAssertion));
+  expect(warnings).toContainEqual(expect.stringContaining("failed without failing the run"));
+  const atLastWrite = simulate(OPTIONS, writesLetters("abcd", "d", catchesAssertion));
+  expect(await messageOf(atLastWrite)).toMatch(/^A warning fails/);
+});
 
 test.each([
   ["the last write", "d", 100],
