@@ -94,12 +94,12 @@ export class Deployment {
     return (this.ensemble.host(server).actor as PeerActor | StandaloneActor | undefined)?.monitor.status();
   }
 
-  /** The servers' trees, if all serve in one epoch and have the same txns on disk. `withLeader`: one of them must lead. */
+  /** The servers' trees, if all serve in one epoch and have the same txns on disk. `withLeader`: so must their leader. */
   settledTrees(servers: readonly string[], withLeader: boolean): Map<string, DataTree> | undefined {
     const trees = new Map<string, DataTree>();
     const positions = new Set<string>();
     let leaders = 0;
-    for (const server of servers) {
+    for (const server of withLeader ? this.#withTheirLeader(servers) : servers) {
       const { state, mode } = this.statusOf(server) ?? {};
       if (state === undefined || mode === "read-only") return undefined;
       const { actor } = this.ensemble.host(server);
@@ -109,6 +109,15 @@ export class Deployment {
       trees.set(server, state.tree);
     }
     return (leaders === 1 || !withLeader) && positions.size === 1 ? trees : undefined;
+  }
+
+  /** Any voter may win the election, such as one that has been repaired while the operator waits for the others. */
+  #withTheirLeader(servers: readonly string[]): readonly string[] {
+    const first = servers[0]!;
+    const { role, view } = this.statusOf(first) ?? {};
+    if (role?.leader === undefined || view?.current.isVoter(role.leader) !== true) return servers;
+    const leader = this.nameOf(role.leader, first);
+    return servers.includes(leader) ? servers : [...servers, leader];
   }
 
   /** A process of `host` on `disk`, which is its own or a copy. */

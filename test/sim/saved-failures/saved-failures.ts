@@ -454,6 +454,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("H5", "sim/run/procedures/await-steps.js", "run.choice.isForgotten", "false"),
     reaches: "history set aside",
   },
+  "repaired-member-leads-the-intact-ones": {
+    bug: patch("H5", "sim/run/procedures/deployment.js", "this.#withTheirLeader(servers)", "servers"),
+  },
   "vote-for-a-member-of-a-new-zoo-cfg": {
     bug: patch(
       "Z1",
