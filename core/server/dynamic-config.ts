@@ -10,21 +10,22 @@
  * contacts them again.
  */
 import type { Context, DirectoryName, FileName } from "../actor.ts";
-import { parseZxidHex, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
+import { packZxid, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
+import { encodeUtf8 } from "../jute/utf8.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
-import { StorageError } from "../storage/disk/disk-runner.ts";
-import { entriesOf } from "../storage/disk/listing.ts";
+import { explain, StorageError, unlessMissing } from "../storage/disk/disk-runner.ts";
 import { replaceFile } from "../storage/disk/small-file.ts";
-import { editStaticConfig, namesDynamicFile } from "./static-config.ts";
+import { editStaticConfig, memberLinesOf, namesDynamicFile } from "./static-config.ts";
 import { logRefusal } from "../base/invalid.ts";
 import type { Audit } from "../verify.ts";
 
 const DIRECTORY = "conf" as DirectoryName;
 const STATIC_FILE_MAX: number = 1024 * 1024;
+const EARLIER_UNREADABLE =
+  "an earlier configuration file must be readable, because it shows whether the members in the data are this ensemble's";
 
 interface Job {
   readonly kind: "propose" | "activate";
@@ -62,19 +63,21 @@ export class DynamicConfigFiles {
     if (this.#configFile !== undefined) yield* io.outcome(io.cx.syncDirectory(DIRECTORY));
   }
 
-  /** The configuration in the earliest dynamic file with a version from `from` on, and below `before`. They are never removed. */
-  *readEarlier(io: DiskIo, from: number, before: Zxid): DiskJob<QuorumConfig | undefined> {
+  /**
+   * The configurations in the files that may have held `version` before the static file named another. Those that an
+   * administrator wrote have version 0. A dynamic file with a name of their choice is found only by the first copy.
+   */
+  *readEarlier(io: DiskIo, version: Zxid): DiskJob<QuorumConfig[]> {
     const staticName = this.#configFile;
-    if (staticName === undefined) return undefined;
-    const versions = entriesOf(yield* io.must(io.cx.list(DIRECTORY))).flatMap(({ name }) => {
-      const version = parseZxidHex(name.slice(name.lastIndexOf(".") + 1));
-      return version !== undefined && name === dynamicFileName(staticName, version) ? version : [];
+    if (staticName === undefined) return [];
+    const first = [backupName(staticName), `${staticName}.dynamic`, dynamicFileName(staticName, packZxid(1, 0))];
+    const names = version === ZXID_ZERO ? first : [dynamicFileName(staticName, version)];
+    const reads = names.map((name) => io.cx.readAt(fileOf(name), 0, STATIC_FILE_MAX));
+    const outcomes = yield* explain(EARLIER_UNREADABLE, io.outcomes(reads, unlessMissing));
+    return outcomes.flatMap((outcome) => {
+      const config = outcome.kind === "read" ? QuorumConfig.parse(memberLinesOf(outcome.bytes)) : undefined;
+      return config === undefined || "error" in config ? [] : config;
     });
-    const [version] = versions.filter((one) => one >= from && one < before).sort((a, b) => a - b);
-    if (version === undefined) return undefined;
-    const { bytes } = yield* io.bytes(io.cx.readAt(fileOf(dynamicFileName(staticName, version)), 0, STATIC_FILE_MAX));
-    const config = QuorumConfig.parse(decodeUtf8(bytes, 0, bytes.length));
-    return "error" in config ? undefined : config;
   }
 
   get idle(): boolean {
@@ -139,7 +142,7 @@ export class DynamicConfigFiles {
     const staticFile = fileOf(staticName);
     const read = yield* io.bytes(io.cx.readAt(staticFile, 0, STATIC_FILE_MAX));
     // Backs up the administrator's original file, once (Java: QuorumPeerConfig.backupOldConfig).
-    if (!namesDynamicFile(read.bytes)) yield* replaceFile(io, fileOf(`${staticName}.bak`), read.bytes);
+    if (!namesDynamicFile(read.bytes)) yield* replaceFile(io, fileOf(backupName(staticName)), read.bytes);
     yield* io.must(io.cx.syncDirectory(DIRECTORY));
     const shown = this.#configDirectory === undefined ? dynamicName : `${this.#configDirectory}/${dynamicName}`;
     const own = config.members.get(this.#serverId);
@@ -166,6 +169,10 @@ export class DynamicConfigFiles {
 
 function fileOf(name: string): FileName {
   return `${DIRECTORY}/${name}` as FileName;
+}
+
+function backupName(configFile: string): string {
+  return `${configFile}.bak`;
 }
 
 /** The file of the active configuration. The version is only in its name. */

@@ -10,8 +10,11 @@
  * which the server then serves. But the record may lag behind a dynamic file or `.dynamic.next`, and 0.1.0 kept none.
  * In those cases a configuration also counts if it has a member at the same address as the files do. Data without a
  * configuration, such as a member's first snapshot and its logs, gives no reason to doubt a record that lags. Nor does
- * a reconfig txn that has replaced exactly the files' configuration, even if it keeps none of the members. And a record
- * that has the members of an earlier dynamic file of this server was not copied, whatever the data holds.
+ * a reconfig txn that has replaced exactly the files' configuration, even if it keeps none of the members. Nor does any
+ * configuration in the data, if the record has the members of one of this server's earlier configuration files.
+ *
+ * So while the record lags, the data may overrule an edit of a dynamic file. It does not overrule members in the static
+ * file, unless `.dynamic.next` is left.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";
@@ -43,8 +46,8 @@ export interface FoundData {
   readonly wasMember: boolean;
 }
 
-/** Reads the earliest of this server's dynamic files with a version from `from` on, and below `before`. */
-type ReadEarlier = (io: DiskIo, from: number, before: Zxid) => DiskJob<QuorumConfig | undefined>;
+/** Reads the configuration files that this server may have had at `version`. */
+type ReadEarlier = (io: DiskIo, version: Zxid) => DiskJob<QuorumConfig[]>;
 
 export class OwnMembers {
   readonly file: SmallFileWriter;
@@ -87,9 +90,9 @@ export class OwnMembers {
     const followsFiles = since !== undefined && replaced?.text() === own.text();
     const isUnchanged = checksum === checksumOf(own) && own.version >= version;
     if (!isUnchanged && !(mayLackRecord && (isNearby || followsFiles))) {
-      const mayLag = since !== undefined && own.version > version && !isEmpty;
-      const earlier = mayLag ? yield* this.#readEarlier(io, version, own.version) : undefined;
-      if (earlier === undefined || checksumOf(earlier) !== checksum) this.#since = isEmpty ? 0 : Infinity;
+      const mayLag = since !== undefined && own.version > version && (logged?.version ?? 0) > own.version;
+      const earlier = mayLag ? yield* this.#readEarlier(io, version as Zxid) : [];
+      if (!earlier.map(checksumOf).includes(checksum ?? "")) this.#since = isEmpty ? 0 : Infinity;
     }
     this.#last = own;
     // If this fails, the next start comes to the same result.

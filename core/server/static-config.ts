@@ -3,19 +3,31 @@
  * the file; here comments and order are kept. It works on bytes, so the encoding of comments does not matter: the keys
  * are ASCII.
  */
-import { encodeUtf8 } from "../jute/utf8.ts";
+import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 
 const LF = 0x0a;
 const CR = 0x0d;
 const BACKSLASH = 0x5c;
 
 const MEMBER_KEY = /^(server\.|group|weight|dynamicConfigFile$|peerType$)/;
+const QUORUM_KEY = /^(server\.|group|weight)/;
 const CLIENT_PORT_KEY = /^clientPort(Address)?$/;
 const SECURE_CLIENT_PORT_KEY = /^secureClientPort(Address)?$/;
 
 /** Whether the file already has a `dynamicConfigFile` key. */
 export function namesDynamicFile(bytes: Uint8Array): boolean {
   return entriesOf(bytes).some(({ key }) => key === "dynamicConfigFile");
+}
+
+/** The lines for servers, groups and weights, each as `key=value`. */
+export function memberLinesOf(bytes: Uint8Array): string {
+  const lines = entriesOf(bytes).flatMap(({ key, start, end }) => {
+    if (!QUORUM_KEY.test(key)) return [];
+    const line = decodeUtf8(bytes, start, end).replace(/\\(\r\n?|\n)\s*/g, "");
+    const value = line.slice(line.indexOf(key) + key.length).replace(/^\s*[=:]?/, "");
+    return `${key}=${value.replace(/\\(.)/g, "$1").trim()}`;
+  });
+  return lines.join("\n");
 }
 
 /**

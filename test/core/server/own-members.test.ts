@@ -19,7 +19,7 @@ const LOGGED = members("a b c d e", z(1, 9));
 function start(disk: MemoryDisk, own: QuorumConfig, found = {}) {
   const runner = new DiskRunner();
   const files = new DynamicConfigFiles({ ensemble: { configFile: "zoo.cfg" } }, runner);
-  const record = new OwnMembers(runner, (...range) => files.readEarlier(...range));
+  const record = new OwnMembers(runner, (io, version) => files.readEarlier(io, version));
   runJob(disk, (io) => record.load(io, own, { isEmpty: false, logged: LOGGED, wasMember: false, ...found }));
   const serve = (epoch: number) => (disk.event((cx) => record.onServing(cx, z(epoch, 0))), disk.settle(runner));
   const wrote = (config: QuorumConfig) => (disk.event((cx) => record.onWritten(cx, config)), disk.settle(runner));
@@ -73,18 +73,35 @@ test("beside a record that lags, a reconfig of all members counts only if it rep
   expect(start(new MemoryDisk(), dynamic, { replaced: dynamic }).counts).toBe(false);
 });
 
+const linesOf = (hosts: string) => members(hosts).linesForFile().join("\n");
+const BY_HAND =
+  "tickTime=2000\r\n# server.4=d:2888:3888\r\nserver.1: a:2888:\\\r\n  3888\r\nserver.2 b\\:2888:3888 \r\nserver.3=c:2888:3888";
+
 test.each([
-  ["the first has the record's members", { "100000000": "a b c", "100000002": "a b" }, true],
-  ["they are another ensemble's", { "100000000": "x y" }, false],
-  ["only a later one has the record's members", { "100000000": "x y", "100000002": "a b c" }, false],
-  ["the one in use has been edited, and a later one has the record's members", { "100000005": "a b c" }, false],
+  ["zoo.cfg.bak", linesOf("a b c"), true],
+  ["zoo.cfg.bak", BY_HAND, true],
+  ["zoo.cfg.dynamic", linesOf("a b c"), true],
+  ["zoo.cfg.dynamic.100000000", linesOf("a b c"), true],
+  ["zoo.cfg.bak", linesOf("a b"), false],
+  ["zoo.cfg.dynamic.100000002", linesOf("a b c"), false],
+])("beside a first record that lags, a reconfig of all members counts by %s with %j: %s", (name, text, counts) => {
+  const disk = founded();
+  disk.write(`conf/${name}`, Buffer.from(text));
+  expect(start(disk, members("x y z", z(1, 4))).counts).toBe(counts);
+});
+
+test.each([
+  ["100000002", members("x y z", z(1, 4)), true],
+  ["100000000", members("x y z", z(1, 4)), false],
+  ["100000002", members("x y z", z(1, 2)), false],
+  ["100000002", members("x y z"), false],
 ])(
-  "beside a record that lags, a reconfig of all members counts by the earlier dynamic files: %s",
-  (_, files, counts) => {
+  "a later record is recognized only by the file of its version, and not after an edit: case %#",
+  (version, own, counts) => {
     const disk = founded();
-    for (const [version, hosts] of Object.entries(files))
-      disk.write(`conf/zoo.cfg.dynamic.${version}`, Buffer.from(members(hosts).linesForFile().join("\n")));
-    expect(start(disk, members("x y z", z(1, 4))).counts).toBe(counts);
+    start(disk, members("a b c")).wrote(members("a b", z(1, 2)));
+    disk.write(`conf/zoo.cfg.dynamic.${version}`, Buffer.from(linesOf("a b")));
+    expect(start(disk, own).counts).toBe(counts);
   },
 );
 
