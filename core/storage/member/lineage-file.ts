@@ -14,6 +14,7 @@ import type { DataTree } from "../../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { attempt, explain, StorageError } from "../disk/disk-runner.ts";
 import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
+import { marksIn } from "./history-marks.ts";
 import type { Identity } from "./identity.ts";
 import { formatIdentity, parseIdentity, restoredIdentity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
@@ -107,10 +108,13 @@ export class Lineage implements SharedLineage {
     yield* this.write(io);
   }
 
-  /** The spans of the history in a directory with these files. */
+  /**
+   * The spans of the history in a directory with these files. Without epoch files the data may have been copied in, unless
+   * its marks are left too: a start takes those for this history's.
+   */
   static *spansIn(io: DiskIo, files: readonly FileEntry[]): DiskJob<Spans> {
     const lineage = new Lineage();
-    if (hasEpochFiles(files)) yield* lineage.#read(io);
+    if (hasEpochFiles(files) || marksIn(files).length > 0) yield* lineage.#read(io);
     return lineage.spans;
   }
 

@@ -43,6 +43,9 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "restarted-leader-is-named-by-a-damaged-follower": {
     bug: patch("R5", "core/server/data-loss/loss-report.js", "|| «hasJumped»", "true"),
   },
+  "log-and-epoch-files-are-removed-before-a-roll": {
+    bug: patch("D6", "core/storage/member/lineage-file.js", "marksIn(files).length > 0", "false"),
+  },
   // The file must not come back after a power loss.
   "start-is-killed-after-it-removes-initialize": {
     bug: patch("F5", "core/storage/startup/recovery.js", "«!isMarked» && !config.dbAutocreate", "false"),
