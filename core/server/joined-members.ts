@@ -33,6 +33,8 @@ export function* forgetMembers(io: DiskIo): DiskJob {
 export class JoinedMembers {
   /** The other voters may lack a member of the set, which has grown or has not been delivered. */
   hasNews = false;
+  /** Another member's report has added to the set. A leader passes that on, because it may have reached no other voter. */
+  hasHeardNews = false;
   readonly #view: QuorumView;
   readonly file: SmallFileWriter;
   readonly #ids = new Set<number>();
@@ -91,7 +93,7 @@ export class JoinedMembers {
     if (!this.#view.has(from)) return;
     if (report === undefined) return void this.#withoutReport.add(from);
     this.#withoutReport.delete(from);
-    this.#addAll(cx, report.joined);
+    if (this.#addAll(cx, report.joined)) this.hasHeardNews = true;
   }
 
   /** This server now serves under `leader`. Voters that send no report are assumed to have joined. */

@@ -27,6 +27,9 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   "snapshot-hides-a-reconfig-of-all-members": { bug: EARLIER_FILES_UNREAD },
   "configuration-is-renamed-and-not-synced": { bug: EARLIER_FILES_UNREAD },
+  "only-the-leader-hears-that-a-voter-has-joined": {
+    bug: patch("R4", "core/server/peer/events.js", "if («joined.hasHeardNews» &&", "false"),
+  },
   "handover-drops-the-report-of-a-new-voter": {
     bug: patch("R4", "core/server/peer/lifecycle.js", "joined.hasNews = «true»", "this.rejoin.joined.hasNews"),
   },
