@@ -18,7 +18,10 @@ const DRAIN_RENEWS_NOTHING = patch(
   "serverEnd.drainedWhilePausedAt",
   "undefined",
 );
-const EARLIER_FILES_UNREAD = patch("S1", "core/server/own-members.js", "«mayLag» ? yield*", "false");
+const EARLIER_FILES = { file: "core/server/own-members.js", find: "«mayLag» ? yield*", replace: "false" };
+const EARLIER_FILES_UNREAD = { violates: "S1", edits: [EARLIER_FILES] };
+/** The earlier configuration files would stand in for the rule `find`, unless an operator has removed them. */
+const withoutEarlierFiles = (find: string) => ({ violates: "Q2", edits: [EARLIER_FILES, { ...EARLIER_FILES, find }] });
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
@@ -187,12 +190,12 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A member whose record of the members lags behind its files keeps the configuration in a SNAP.
   "record-of-members-lags-behind-a-first-snapshot": {
-    bug: patch("Q2", "core/server/own-members.js", "since !== undefined && isDamaged !== true", "false"),
+    bug: withoutEarlierFiles("since !== undefined && isDamaged !== true"),
     reaches: "SNAP",
   },
   // It also keeps a logged configuration that has none of its present members.
   "record-of-members-lags-behind-a-reconfig-of-all": {
-    bug: patch("Q2", "core/server/own-members.js", "|| «followsFiles»", "false"),
+    bug: withoutEarlierFiles("|| «followsFiles»"),
   },
   // A member that loses power while it sets its history aside keeps the identity of its leader's ensemble.
   "power-loss-while-a-history-is-set-aside": {
