@@ -688,8 +688,10 @@ test("recovery: a missing log between two epochs is detected by the lineage, whe
   expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 3));
   disk.delete("log/version-2/log.200000001");
   expect(fatal(disk, config)).toMatch(/transactions are missing: .*0x300000001 comes after 0x100000003/);
-  // Without epoch files the data was copied in, and the lineage describes other data.
   disk.delete("data/version-2/currentEpoch");
+  expect(fatal(disk, config)).toMatch(/transactions are missing: .*0x300000001 comes after 0x100000003/);
+  // Without epoch files and marks the data was copied in, and the lineage describes other data.
+  for (const mark of disk.names().filter((name) => /newestLog|reached/.test(name))) disk.delete(mark);
   expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 3));
 });
 

@@ -10,7 +10,7 @@ muteConsole("warn");
 const OPTIONS = { servers: 1, shrinkFor: 0, failOnWarning: true };
 const warningsOf = async (options, body) => (await simulate({ ...OPTIONS, ...options }, body)).warnings;
 
-test.each([..."abcd"])("100 runs find that a job drops the write %s of four", async (weak) =>
+test.each(["a", "b", "c", "d"])("100 runs find that a job drops the write %s of four", async (weak) =>
   expect(await messageOf(simulate(OPTIONS, writesLetters("abcd", weak)))).toMatch(/^all letters are stored/),
 );
 
