@@ -16,7 +16,7 @@ import type { ServerConfig } from "../config.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
-import { explain, StorageError, unlessMissing } from "../storage/disk/disk-runner.ts";
+import { StorageError } from "../storage/disk/disk-runner.ts";
 import { replaceFile } from "../storage/disk/small-file.ts";
 import { editStaticConfig, memberLinesOf, namesDynamicFile } from "./static-config.ts";
 import { logRefusal } from "../base/invalid.ts";
@@ -64,20 +64,23 @@ export class DynamicConfigFiles {
   }
 
   /**
-   * The configurations in the files that may have held `version` before the static file named another. Those that an
-   * administrator wrote have version 0. A dynamic file with a name of their choice is found only by the first copy.
+   * Whether a file that may have held `version`, before the static file named another, passes `test`. Those that an
+   * administrator wrote have version 0. A dynamic file with a name of their choice is found only by a copy from epoch 1.
    */
-  *readEarlier(io: DiskIo, version: Zxid): DiskJob<QuorumConfig[]> {
+  *hasEarlier(io: DiskIo, version: Zxid, test: (config: QuorumConfig) => boolean): DiskJob<boolean> {
     const staticName = this.#configFile;
-    if (staticName === undefined) return [];
+    if (staticName === undefined) return false;
     const first = [backupName(staticName), `${staticName}.dynamic`, dynamicFileName(staticName, packZxid(1, 0))];
-    const names = version === ZXID_ZERO ? first : [dynamicFileName(staticName, version)];
-    const reads = names.map((name) => io.cx.readAt(fileOf(name), 0, STATIC_FILE_MAX));
-    const outcomes = yield* explain(EARLIER_UNREADABLE, io.outcomes(reads, unlessMissing));
-    return outcomes.flatMap((outcome) => {
+    const names = [dynamicFileName(staticName, version), ...(version === ZXID_ZERO ? first : [])];
+    const outcomes = yield* io.outcomes(names.map((name) => io.cx.readAt(fileOf(name), 0, STATIC_FILE_MAX)));
+    for (const outcome of outcomes) {
       const config = outcome.kind === "read" ? QuorumConfig.parse(memberLinesOf(outcome.bytes)) : undefined;
-      return config === undefined || "error" in config ? [] : config;
-    });
+      if (config !== undefined && !("error" in config) && test(config)) return true;
+    }
+    for (const outcome of outcomes)
+      if (outcome.kind === "failed" && outcome.error !== "missing")
+        throw new StorageError(`${EARLIER_UNREADABLE}: ${outcome.detail}`, outcome.error);
+    return false;
   }
 
   get idle(): boolean {

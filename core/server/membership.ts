@@ -42,7 +42,7 @@ export class Membership {
     const { ensemble, serverId } = config;
     invariant(ensemble !== undefined, "a member has an ensemble");
     this.#enabled = config.reconfigEnabled;
-    this.#own = new OwnMembers(disk, (io, version) => this.#files.readEarlier(io, version));
+    this.#own = new OwnMembers(disk, (...search) => this.#files.hasEarlier(...search));
     this.#files = new DynamicConfigFiles(config, disk, (cx, written) => this.#own.onWritten(cx, written));
     this.#bugs = bugs;
     const current = QuorumConfig.parse(ensemble.members);

@@ -46,18 +46,18 @@ export interface FoundData {
   readonly wasMember: boolean;
 }
 
-/** Reads the configuration files that this server may have had at `version`. */
-type ReadEarlier = (io: DiskIo, version: Zxid) => DiskJob<QuorumConfig[]>;
+/** Whether one of the configuration files that this server may have had at `version` passes `test`. */
+type HasEarlier = (io: DiskIo, version: Zxid, test: (config: QuorumConfig) => boolean) => DiskJob<boolean>;
 
 export class OwnMembers {
   readonly file: SmallFileWriter;
-  readonly #readEarlier: ReadEarlier;
+  readonly #hasEarlier: HasEarlier;
   /** The first zxid of this ensemble. Infinity while the data has not been served under the configured members. */
   #since = 0;
   #last: QuorumConfig = QuorumConfig.EMPTY;
 
-  constructor(disk: DiskRunner, readEarlier: ReadEarlier) {
-    this.#readEarlier = readEarlier;
+  constructor(disk: DiskRunner, hasEarlier: HasEarlier) {
+    this.#hasEarlier = hasEarlier;
     this.file = new SmallFileWriter(
       disk,
       OWN_MEMBERS,
@@ -90,9 +90,10 @@ export class OwnMembers {
     const followsFiles = since !== undefined && replaced?.text() === own.text();
     const isUnchanged = checksum === checksumOf(own) && own.version >= version;
     if (!isUnchanged && !(mayLackRecord && (isNearby || followsFiles))) {
-      const mayLag = since !== undefined && own.version > version && (logged?.version ?? 0) > own.version;
-      const earlier = mayLag ? yield* this.#readEarlier(io, version as Zxid) : [];
-      if (!earlier.map(checksumOf).includes(checksum ?? "")) this.#since = isEmpty ? 0 : Infinity;
+      const mayLag = since !== undefined && own.version > version && !isEmpty;
+      const isRecorded = (config: QuorumConfig): boolean => checksumOf(config) === checksum;
+      const lags = mayLag ? yield* this.#hasEarlier(io, version as Zxid, isRecorded) : false;
+      if (!lags) this.#since = isEmpty ? 0 : Infinity;
     }
     this.#last = own;
     // If this fails, the next start comes to the same result.

@@ -10,7 +10,7 @@ const CR = 0x0d;
 const BACKSLASH = 0x5c;
 
 const MEMBER_KEY = /^(server\.|group|weight|dynamicConfigFile$|peerType$)/;
-const QUORUM_KEY = /^(server\.|group|weight)/;
+const QUORUM_KEY = /^(server|group|weight)\./;
 const CLIENT_PORT_KEY = /^clientPort(Address)?$/;
 const SECURE_CLIENT_PORT_KEY = /^secureClientPort(Address)?$/;
 

@@ -19,7 +19,7 @@ const LOGGED = members("a b c d e", z(1, 9));
 function start(disk: MemoryDisk, own: QuorumConfig, found = {}) {
   const runner = new DiskRunner();
   const files = new DynamicConfigFiles({ ensemble: { configFile: "zoo.cfg" } }, runner);
-  const record = new OwnMembers(runner, (io, version) => files.readEarlier(io, version));
+  const record = new OwnMembers(runner, (...search) => files.hasEarlier(...search));
   runJob(disk, (io) => record.load(io, own, { isEmpty: false, logged: LOGGED, wasMember: false, ...found }));
   const serve = (epoch: number) => (disk.event((cx) => record.onServing(cx, z(epoch, 0))), disk.settle(runner));
   const wrote = (config: QuorumConfig) => (disk.event((cx) => record.onWritten(cx, config)), disk.settle(runner));
@@ -80,6 +80,8 @@ const BY_HAND =
 test.each([
   ["zoo.cfg.bak", linesOf("a b c"), true],
   ["zoo.cfg.bak", BY_HAND, true],
+  ["zoo.cfg.bak", `groupName=zk\n${linesOf("a b c")}`, true],
+  ["zoo.cfg.dynamic.0", linesOf("a b c"), true],
   ["zoo.cfg.dynamic", linesOf("a b c"), true],
   ["zoo.cfg.dynamic.100000000", linesOf("a b c"), true],
   ["zoo.cfg.bak", linesOf("a b"), false],
@@ -104,6 +106,13 @@ test.each([
     expect(start(disk, own).counts).toBe(counts);
   },
 );
+
+test("a start with damaged data does not disown it beside a record that lags", () => {
+  const disk = founded();
+  disk.write("conf/zoo.cfg.bak", Buffer.from(linesOf("a b c")));
+  start(disk, members("a b c d", z(1, 4)), { logged: undefined, isDamaged: true });
+  expect(start(disk, members("a b c d", z(1, 4))).counts).toBe(true);
+});
 
 test("a reconfig in data copied from another ensemble is ignored, and this ensemble's later ones apply", () => {
   const disk = new MemoryDisk();
