@@ -158,7 +158,7 @@ export class PeerLifecycle {
     yield* resolveLeftoverRestore(io, config);
     function* recovery(): DiskJob<Recovered> {
       const result = yield* repair.recover(io, view);
-      yield* lineage.load(io, result);
+      yield* lineage.load(io, { ...result, hasGap: repair.hasGap });
       return result;
     }
     const recovered = yield* epochs.load(io, recovery());

@@ -24,8 +24,11 @@ export class DamageError extends StorageError {
   }
 }
 
+/** Txns are missing before a later one. */
+export class Gap extends DamageError {}
+
 /** A log does not continue the one before it. A power loss leaves that if the end of that one was never synced. */
-export class GapBetweenLogs extends DamageError {}
+export class GapBetweenLogs extends Gap {}
 
 /** Only a single server's marks show a gap, and the digests after it match. A salvage gives up marks, and no txn. */
 export class GapInMarksOnly extends DamageError {}

@@ -22,7 +22,7 @@ import { NO_LISTENER } from "../../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../tree/digest.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import { hasChangeAfter } from "../../tree/data-age.ts";
-import { CHECK_MOUNTS, DAMAGED_AT, DamageError, GapBetweenLogs } from "../disk/damage.ts";
+import { CHECK_MOUNTS, DAMAGED_AT, DamageError, Gap, GapBetweenLogs } from "../disk/damage.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { explain, StorageError } from "../disk/disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, displayName, isCompressedLog, largerThanAllowed, snapshotAfter } from "../disk/files.ts";
@@ -344,7 +344,7 @@ export class LogReplay {
     const offset = this.#reader!.entryOffset;
     const message = `transactions are missing: in ${this.#name()}, at offset ${offset}, ${formatZxid(zxid)} comes after ${formatZxid(last)}`;
     const isBetweenLogs = this.#reader!.entryCount === 1 && this.#index > 0 && this.#input.mustReach.length === 0;
-    return new (isBetweenLogs ? GapBetweenLogs : DamageError)(
+    return new (isBetweenLogs ? GapBetweenLogs : Gap)(
       isBetweenLogs ? `${message}. If the log in between still exists, put it back first` : message,
       { kind: "cut", file: this.#log.file, offset },
       last,

@@ -35,6 +35,8 @@ const BYTES_MAX = 4096;
 interface Extent {
   readonly lastZxid: Zxid;
   readonly fuzzyUntil?: Zxid | undefined;
+  /** It could not be loaded, because txns are missing. */
+  readonly hasGap?: boolean;
 }
 
 export function formatLineage({ spans, identity, loss }: SharedLineage): string {
@@ -89,8 +91,10 @@ export class Lineage implements SharedLineage {
     const listing = io.track(io.cx.list(SNAPSHOT_DIRECTORY));
     const hasFile = yield* this.#read(io);
     const files = entriesOf(yield* io.must(listing));
+    // The next start needs the spans to find the gap again.
+    const showsGap = history.hasGap === true && marksIn(files).length > 0;
     // If data was copied in, an existing lineage file describes the previous data.
-    if (!hasEpochFiles(files) && (hasFile || lastZxid > 0)) {
+    if (!hasEpochFiles(files) && !showsGap && (hasFile || lastZxid > 0)) {
       this.#recovery.apply({ does: "findNoEpochs", seededEpoch: lastZxid > 0 ? epochOf(lastZxid) : undefined });
       yield* this.write(io);
     }

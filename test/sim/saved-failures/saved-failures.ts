@@ -50,7 +50,10 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: patch("R5", "core/server/data-loss/loss-report.js", "|| «hasJumped»", "true"),
   },
   "log-and-epoch-files-are-removed-before-a-roll": {
-    bug: patch("D6", "core/storage/member/lineage-file.js", "marksIn(files).length > 0", "false"),
+    bug: patch("D6", "core/storage/member/lineage-file.js", "|| «marksIn(files).length > 0»", "false"),
+  },
+  "member-restarts-while-a-gap-waits-for-its-repair": {
+    bug: patch("D6", "core/storage/member/lineage-file.js", "history.hasGap === true", "false"),
   },
   // The file must not come back after a power loss.
   "start-is-killed-after-it-removes-initialize": {
