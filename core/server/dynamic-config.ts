@@ -5,14 +5,15 @@
  * names. The host reads these files at the start.
  *
  * Only a graceful stop waits for these writes: a server that restarts without its newest configuration learns it from
- * its log or from the others. So a failure is only logged, and the older files stay intact. After shrinking an
- * ensemble, leave the removed servers up for a moment: a server that loses power before these files are written
- * contacts them again.
+ * its log or from the others. So a failure is only logged, and the older files stay intact. The exception is a SNAP
+ * with a pending configuration, which leaves no log of the one that it replaces. After shrinking an ensemble, leave the
+ * removed servers up for a moment: a server that loses power before these files are written contacts them again.
  */
-import type { Context, DirectoryName, FileName } from "../actor.ts";
+import type { Context, DirectoryName, FileName, Millis } from "../actor.ts";
 import { packZxid, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
+import { invariant } from "../invariant.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
@@ -24,6 +25,7 @@ import type { Audit } from "../verify.ts";
 
 const DIRECTORY = "conf" as DirectoryName;
 const STATIC_FILE_MAX: number = 1024 * 1024;
+const WRITE_POLL: Millis = 1;
 const EARLIER_UNREADABLE =
   "an earlier configuration file must be readable, because it shows whether the members in the data are this ensemble's";
 
@@ -40,6 +42,8 @@ export class DynamicConfigFiles {
   #proposed: Zxid;
   #waiting: Job[] = [];
   #job: Job | undefined;
+  /** Set if the last write of an active configuration has failed. */
+  #failed: { readonly config: QuorumConfig; readonly error: StorageError } | undefined;
   readonly #disk: DiskRunner;
   readonly #onActive: (cx: Context, config: QuorumConfig) => void;
 
@@ -98,6 +102,15 @@ export class DynamicConfigFiles {
     this.#enqueue(cx, { kind: "activate", config });
   }
 
+  /** Writes the active configuration again if its write has failed, and throws if it fails again. */
+  *repeatFailedWrite(io: DiskIo): DiskJob {
+    invariant(this.idle, "a failed write is repeated only when no newer one is under way");
+    if (this.#failed === undefined) return;
+    this.activate(io.cx, this.#failed.config);
+    while (!this.idle) yield* io.sleep(WRITE_POLL);
+    if (this.#failed !== undefined) throw this.#failed.error;
+  }
+
   /** If reconfigurations come faster than the disk can write them, only the newest are written. */
   #enqueue(cx: Context, job: Job): void {
     if (this.#configFile === undefined) return;
@@ -116,6 +129,7 @@ export class DynamicConfigFiles {
     const write = (io: DiskIo): DiskJob =>
       kind === "propose" ? this.#writeProposed(io, config) : this.#writeActive(io, config);
     this.#disk.run(cx, write, (then, error) => {
+      if (kind === "activate") this.#failed = error instanceof StorageError ? { config, error } : undefined;
       if (error instanceof StorageError) {
         logRefusal(then.facts, "warn", "the configuration of the ensemble could not be written", {
           what: kind === "propose" ? "proposed" : "in force",

@@ -76,6 +76,10 @@ export class Membership {
     yield* this.#own.load(io, this.view.current, found, this.view.lastSeen);
   }
 
+  repeatFailedWrite(io: DiskIo): DiskJob {
+    return this.#files.repeatFailedWrite(io);
+  }
+
   isOwn(version: Zxid): boolean {
     return this.#bugs.copiedConfigCounts || this.#own.counts(version);
   }

@@ -39,6 +39,7 @@ import type { RoleHost } from "./role.ts";
 import { invariant } from "../invariant.ts";
 
 const CONFIG_POLL: Millis = 1;
+const CONFIG_UNWRITTEN = "the active configuration must be written before a snapshot that has a newer one";
 
 export type InstallResult =
   /** `zxid` is where the history should end now. */
@@ -135,6 +136,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   const job = run(cx, host, done, function* (io) {
     // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
     while (host.isWritingConfig) yield* io.sleep(CONFIG_POLL);
+    if (host.storeConfigBefore !== undefined) yield* explain(CONFIG_UNWRITTEN, host.storeConfigBefore(io, tree));
     if (followsLoss && repair.isNeeded && keeping !== "aside") yield* setKeptAside(io);
     yield* replace(io);
     host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file, fuzzyUntil });

@@ -13,7 +13,7 @@ import type { InFlight, Request } from "../pipeline/request.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
-import type { DiskRunner } from "../storage/disk/disk-runner.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
 import type { Epochs } from "../storage/member/epochs.ts";
 import type { Origin } from "../storage/member/identity.ts";
 import type { Lineage } from "../storage/member/lineage-file.ts";
@@ -113,6 +113,8 @@ export interface RoleHost {
   proposeConfig(cx: Context, config: QuorumConfig): void;
   /** The configuration files are behind the view. */
   readonly isWritingConfig: boolean;
+  /** @internal If `tree` has a newer configuration than the active one, repeats a failed write of the active one. */
+  storeConfigBefore?(io: DiskIo, tree: DataTree): DiskJob;
   /** Drops the pending configuration, which will never be committed. */
   withdrawConfig(cx: Context): void;
   /** The history is about to be set aside for `received`. True if a configuration of that history was dropped. */

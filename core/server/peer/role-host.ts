@@ -9,7 +9,7 @@ import type { Request } from "../../pipeline/request.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import type { QuorumConfig } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import type { DiskRunner } from "../../storage/disk/disk-runner.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../../storage/disk/disk-runner.ts";
 import type { Epochs } from "../../storage/member/epochs.ts";
 import type { Origin } from "../../storage/member/identity.ts";
 import type { Lineage } from "../../storage/member/lineage-file.ts";
@@ -20,6 +20,7 @@ import type { CommittedLog } from "../../zab/committed-log.ts";
 import type { Restore } from "../../zab/restore.ts";
 import type { Proposal, RoleHost } from "../../zab/role.ts";
 import type { Membership } from "../membership.ts";
+import { configIn } from "../membership.ts";
 import { isOfOtherEnsemble, refusesLeaderOf } from "../data-loss/own-report.ts";
 import type { PeerLifecycle } from "./lifecycle.ts";
 import type { Repair } from "../repair.ts";
@@ -160,6 +161,9 @@ export class PeerRoleHost implements RoleHost {
   }
   get isWritingConfig(): boolean {
     return this.#membership.isWriting;
+  }
+  *storeConfigBefore(io: DiskIo, tree: DataTree): DiskJob {
+    if ((configIn(tree)?.version ?? 0) > this.view.current.version) yield* this.#membership.repeatFailedWrite(io);
   }
   withdrawConfig(cx: Context): void {
     this.#membership.withdraw(cx);

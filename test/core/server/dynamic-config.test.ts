@@ -10,7 +10,8 @@ import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
 import { editStaticConfig } from "../../../core/server/static-config.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
-import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
+import type { DiskIo, DiskJob } from "../../../core/storage/disk/disk-runner.ts";
+import { DiskRunner, StorageError } from "../../../core/storage/disk/disk-runner.ts";
 import { parsed, servers } from "../quorum/arbitraries.ts";
 
 const runner = new DiskRunner();
@@ -183,6 +184,30 @@ test("dynamic config: a disk error is logged, and the next configuration is writ
   run(disk, (cx) => files.activate(cx, servers(3, (V2 + 1) as Zxid)));
   expect(disk.said).toHaveLength(2);
   expect(disk.event((cx) => runner.onDiskDone(cx, 9999 as never, { kind: "synced" }))).toBe(false);
+});
+
+test("dynamic config: a failed write is repeated on request, and a second failure is thrown", () => {
+  const { disk, files } = start();
+  const repeat = (): unknown => {
+    let result: unknown = "running";
+    function* job(io: DiskIo): DiskJob {
+      yield* files.makeDurable(io);
+      yield* files.repeatFailedWrite(io);
+    }
+    const running = disk.event((cx) => runner.run(cx, job, (_, error) => void (result = error)));
+    disk.settle(runner);
+    disk.advance(1);
+    disk.event((cx) => running.onDeadline(cx));
+    return result;
+  };
+  disk.capacity = STATIC.length;
+  run(disk, (cx) => files.activate(cx, servers(3, V1)));
+  expect(repeat()).toBeInstanceOf(StorageError);
+  disk.capacity = Infinity;
+  expect(repeat()).toBeUndefined();
+  expect(disk.text("zoo.cfg")).toContain("zoo.cfg.dynamic.100000000");
+  disk.capacity = 0;
+  expect(repeat()).toBeUndefined();
 });
 
 test("dynamic config: the static file's other lines are preserved byte for byte", () => {

@@ -30,6 +30,9 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   "snapshot-hides-a-reconfig-of-all-members": { bug: EARLIER_FILES_UNREAD },
   "configuration-is-renamed-and-not-synced": { bug: EARLIER_FILES_UNREAD },
+  "snap-follows-a-failed-write-of-the-configuration": {
+    bug: patch("Q2", "core/zab/install.js", "host.storeConfigBefore !== undefined", "false"),
+  },
   "only-the-leader-hears-that-a-voter-has-joined": {
     bug: patch("R4", "core/server/peer/events.js", "if («joined.hasHeardNews» &&", "false"),
   },
