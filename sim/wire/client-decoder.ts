@@ -49,7 +49,7 @@ export class ClientDecoder {
     );
   }
 
-  /** The client has sent only a part of its last request. */
+  /** The client has sent only a part of its last request. One with a malformed length is never complete. */
   get isMidRequest(): boolean {
     return this.#sent.isMidFrame;
   }
@@ -75,7 +75,7 @@ class Direction {
   }
 
   get isMidFrame(): boolean {
-    return (this.#frames?.buffered ?? 0) > 0;
+    return this.#frames === undefined || this.#frames.buffered > 0;
   }
 
   accept(bytes: Uint8Array, onFrame: (frame: Reader, isHandshake: boolean) => void): void {

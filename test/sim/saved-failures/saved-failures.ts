@@ -472,6 +472,14 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "repaired-member-leads-the-intact-ones": {
     bug: patch("H5", "sim/run/procedures/deployment.js", "this.#withTheirLeader(servers)", "servers"),
   },
+  "negative-length-arrives-in-two-parts": {
+    bug: patch(
+      "Z1",
+      "sim/wire/client-decoder.js",
+      "this.#frames === undefined || this.#frames.buffered > 0",
+      "this.#frames?.buffered > 0",
+    ),
+  },
   "vote-for-a-member-of-a-new-zoo-cfg": {
     bug: patch(
       "Z1",
