@@ -322,6 +322,7 @@ export class ClientPort implements ConnectionControl {
     const within = this.#leases.graceOf(cx, link);
     link.phase = "closing";
     link.frames.clear();
+    this.#timeouts.idle.remove(link);
     if (within === undefined) this.#output.close(cx, link);
     else this.#output.closeWithin(cx, link, within);
   }

@@ -104,6 +104,9 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "restored-snapshot-is-the-only-file": {
     bug: patch("D4", "core/storage/member/history-marks.js", "mark === undefined", "true"),
   },
+  "closed-connections-expire-one-by-one": {
+    bug: patch("L6", "core/server/clients/port.js", "this.#timeouts.idle.remove(link)", "undefined"),
+  },
   "removed-directory-stalls-writes-until-next-check": {
     bug: patch("L8", "core/server/files/check.js", "«!this.isSuspended» && this.#server.log()", "false"),
   },
