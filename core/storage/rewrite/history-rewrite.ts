@@ -44,6 +44,7 @@ import {
   newestLast,
   readOldFiles,
   recordNewestReplaced,
+  withNewestLogLast,
 } from "./outdated-note.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
@@ -210,7 +211,9 @@ function* finishReplacing(
     // Without the old snapshots, a mark that returns after a power loss would show logs that never existed.
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   }
-  yield* tail === undefined ? keep(namesOf(old)) : keepTail(io, old, tail, time);
+  const end = snapshotZxidOf(snapshot);
+  if (tail === undefined) for (const files of withNewestLogLast(old, end)) yield* keep(files);
+  else yield* keepTail(io, old, tail, time, end);
   yield* markReached(io, [], reachedBy(config, snapshot));
   if (how === "aside") yield* logSetAside(io, config.description, time);
   else io.cx.facts.log("warn", FILES_KEPT, { names: `${kind}-${time}-*` });

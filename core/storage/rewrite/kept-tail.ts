@@ -5,6 +5,7 @@
  * change too. They keep every file that is left.
  */
 import type { FileName, Millis } from "../../actor.ts";
+import type { Zxid } from "../../base/zxid.ts";
 import { parseZxidHex, zxidHex } from "../../base/zxid.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { attempt, batchesOf, StorageError, unlessMissing } from "../disk/disk-runner.ts";
@@ -16,6 +17,7 @@ import type { HistoryFiles } from "../disk/listing.ts";
 import { namesOf } from "../disk/listing.ts";
 import { readSmallFile, replaceFile, smallFileText, writeSmallFile } from "../disk/small-file.ts";
 import { TEMPORARY_LOG } from "../log/staged-log.ts";
+import { withNewestLogLast } from "./outdated-note.ts";
 import type { LogEnd, Tail, TailPlan } from "./tail-plan.ts";
 import type { Cut } from "./truncation.ts";
 
@@ -65,13 +67,15 @@ export function needsSnapshot({ snapshotsFrom }: Tail, { zxid }: SnapshotFile): 
 
 /**
  * Takes all the `old` files out of the history, and can be repeated after a crash. A purge by another process may still be
- * removing logs. So no snapshot is removed until every log of the tail is among the kept files.
+ * removing logs. So no snapshot is removed until every log of the tail is among the kept files. `end` is the zxid of
+ * the new history.
  */
-export function* keepTail(io: DiskIo, old: HistoryFiles, tail: Tail, time: Millis): DiskJob {
+export function* keepTail(io: DiskIo, old: HistoryFiles, tail: Tail, time: Millis, end: Zxid): DiskJob {
   const copied = tail.copied !== undefined && (yield* copyEnd(io, tail.copied, time)) ? tail.copied.file : undefined;
   const isRenamed = ({ file, zxid }: LogFile): boolean => zxid >= tail.from && file !== copied;
   const snapshots = old.snapshots.filter((snapshot) => needsSnapshot(tail, snapshot));
-  yield* renameKept(io, namesOf({ snapshots, logs: old.logs.filter(isRenamed) }), "truncated", time, unlessMissing);
+  for (const files of withNewestLogLast({ snapshots, logs: old.logs.filter(isRenamed) }, end))
+    yield* renameKept(io, files, "truncated", time, unlessMissing);
 
   const set = (yield* listKept(io)).find((each) => each.time === time);
   const isComplete = set?.files.filter((file) => file.includes(`-${time}-log.`)).length === tail.count;

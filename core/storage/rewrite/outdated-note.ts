@@ -40,6 +40,12 @@ export function newestLast(logs: readonly LogFile[], end: number = 0): FileName[
   return logs.filter(({ zxid }) => zxid > end).length < 2 ? [names] : [names.slice(0, -1), names.slice(-1)];
 }
 
+/** Like {@link newestLast}, with the snapshots in the first group. */
+export function withNewestLogLast({ snapshots, logs }: HistoryFiles, end: Zxid): FileName[][] {
+  const [first = [], ...later] = newestLast(logs, end);
+  return [[...snapshots.map(({ file }) => file), ...first], ...later];
+}
+
 /** What was recorded of the files from before a note. */
 export interface OldFiles {
   readonly newest: number;

@@ -104,6 +104,14 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "restored-snapshot-is-the-only-file": {
     bug: patch("D4", "core/storage/member/history-marks.js", "mark === undefined", "true"),
   },
+  "newest-log-of-a-tail-is-renamed-first": {
+    bug: patch(
+      "R2",
+      "core/storage/rewrite/outdated-note.js",
+      "= «newestLast(logs, end)»",
+      "newestLast(logs, Infinity)",
+    ),
+  },
   "closed-connections-expire-one-by-one": {
     bug: patch("L6", "core/server/clients/port.js", "this.#timeouts.idle.remove(link)", "undefined"),
   },
