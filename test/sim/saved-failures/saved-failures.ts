@@ -311,6 +311,9 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
 
 /** Runs of a correct ensemble for which a checker reported a violation. The bug is the checker's. */
 export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
+  "voters-store-a-choice-in-their-lineage": {
+    bug: patch("F6", "sim/checkers/disk/file-contents.js", "LINEAGE.exec(«text»)", 'text.replace("choice", "unknown")'),
+  },
   "flipped-bit-leaves-a-snapshot-intact": {
     bug: patch("H5", "sim/run/procedures/files.js", "readFrame(name, changed) === undefined", "true"),
   },
