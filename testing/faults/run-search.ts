@@ -34,6 +34,8 @@ export interface Target {
   readonly fault: string;
   /** The second argument of `scheduleOf`. */
   readonly lasts?: Millis | undefined;
+  /** The run does not stand in for one that has the fault with its usual duration. */
+  readonly isVariant?: boolean;
 }
 
 /** The part of the fault period that a schedule is generated for. */

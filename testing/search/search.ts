@@ -234,12 +234,12 @@ export class Search {
     return atPoints(this.#chooser(aim, prng.chance(1, 3) ? delays.afterFaults() : delays.observe()));
   }
 
-  #planAt({ seed, when, fault, lasts }: Target): Partial<NextRun> {
+  #planAt({ seed, when, fault, lasts, isVariant = false }: Target): Partial<NextRun> {
     const observe = this.#chooser(this.#planner.observe(), this.#delays.observe());
     const choose: RunSearch["choose"] = (point, state) => {
       observe(point, state);
       if (state !== "fresh" || !isSamePoint(when, point.when) || !point.faults.includes(fault)) return [];
-      this.#planner.countTried(point.kind, fault);
+      if (!isVariant) this.#planner.countTried(point.kind, fault);
       return point.scheduleOf(fault, lasts);
     };
     return { seed, search: { draws: "nothing", choose } };

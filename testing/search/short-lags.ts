@@ -17,6 +17,6 @@ export class ShortLags {
   /** Undefined if the lag is short anyway. */
   take(): Target | undefined {
     const taken = this.#pairs.take();
-    return taken && { ...taken.target, lasts: LAG };
+    return taken && { ...taken.target, lasts: LAG, isVariant: true };
   }
 }
