@@ -3,7 +3,9 @@ import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { readScenario, timelineOf } from "../../../sim/index.ts";
-import { expectToPass, FALSE_ALARMS, FOUND_BUGS, textOf } from "./saved-failures.ts";
+import { FALSE_ALARMS } from "./false-alarms.ts";
+import { FOUND_BUGS } from "./found-bugs.ts";
+import { expectToPass, textOf } from "./saved-failures.ts";
 
 test("every saved failure has exactly one tie", () => {
   const files = readdirSync(import.meta.dirname, { recursive: true, encoding: "utf8" });

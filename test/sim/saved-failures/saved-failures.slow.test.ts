@@ -1,7 +1,9 @@
 /** Every saved failure comes back when its fix is undone. */
 import { test } from "vitest";
 import { expectToCatch } from "../../support/ties/ties.ts";
-import { expectToPass, FALSE_ALARMS, FOUND_BUGS, textOf } from "./saved-failures.ts";
+import { FALSE_ALARMS } from "./false-alarms.ts";
+import { FOUND_BUGS } from "./found-bugs.ts";
+import { expectToPass, textOf } from "./saved-failures.ts";
 
 test.each(Object.entries(FALSE_ALARMS))("the saved false alarm %s passes", (name, tie) => expectToPass(name, tie));
 
