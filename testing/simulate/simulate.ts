@@ -170,9 +170,12 @@ async function runValidated<Values>(
   const regressions = readRegressions(files);
   const examples = Array.from({ length: source?.examples ?? 0 }, (_, example) => ({ ...subject, example }));
 
+  const checkPeriod = (): void => {
+    const notice = describeShortPeriod(plan, coverage.owners);
+    if (notice !== undefined) coverage.raised.add(notice);
+  };
   const finish = (hasAllRuns: boolean): Summary => {
-    const shortPeriod = describeShortPeriod(plan, coverage.owners);
-    if (shortPeriod !== undefined) coverage.raised.add(shortPeriod);
+    checkPeriod();
     if (source !== undefined) coverage.raised.addAll(source.warnings);
     const { summary } = coverage;
     if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);
@@ -213,6 +216,7 @@ async function runValidated<Values>(
     const [outdated] = intended.filter([describeUnstruck(replayed, run)]);
     run.warnings.add(outdated);
     coverage.add(run);
+    checkPeriod();
     // One run says as little about coverage as one example does.
     const oneRun = { isExample: true, hasAllRuns: false, isReal: false, isOutOfTime: false };
     judge(coverage, { ...oneRun, strict: strict && outdated !== undefined, failOnWarning }, saved.seed);
