@@ -132,3 +132,20 @@ test.each<[ProcedureStep, string]>([
 ])("a scenario file with the invalid operator step %j is refused", (step, complaint) => {
   expect(() => readScenario(writeScenario(after(step)))).toThrow(complaint);
 });
+
+test.each([
+  ["before the first commit", { adopted: 1, chain: [0x3_0000_0001] }, []],
+  ["after a commit", { adopted: 1, chain: [0x1_0000_0001, 0x3_0000_0001] }, ["H6"]],
+  ["and the member has followed it", { adopted: 3, chain: [0x3_0000_0001] }, ["H6"]],
+])("H6 when a member leads after an interrupted SNAP %s", (_, { adopted, chain }, expected) => {
+  const checker = new SetAside();
+  checker.onPromised("server2", 2);
+  checker.onSynced("server2");
+  checker.onRole("server2", "leading");
+  checker.onAdopted("server1", adopted);
+  const [name, otherName] = ["data/version-2/snapshot.0", "data/set-aside.7/version-2/snapshot.0"];
+  checker.onDiskOp("server1", { verb: "rename", name, otherName });
+  const found = [];
+  checker.check(chain, (invariant) => void found.push(invariant));
+  expect(found).toEqual(expected);
+});
