@@ -89,8 +89,11 @@ test("a mistake in a first command gives a one-line error", () => {
   expect(vivarium("srve").code).toBe(2);
 });
 
-test("the npm package contains the built code and the docs, and no tests", () => {
-  const paths = packed.files.map((file) => file.path);
+test("the npm package contains the built code, the docs and the sources that the README links, and no other test", () => {
+  const linked = ["core/actor.ts", "test/properties/linearizable-operations.ts", "test/properties/watches.ts"];
+  const all = packed.files.map((file) => file.path);
+  expect(all).toEqual(expect.arrayContaining(linked));
+  const paths = all.filter((file) => !linked.includes(file));
   const expected =
     /^(dist\/(?!test\/|api\/).*(\.[cm]?js|\.d\.[cm]?ts)|(dist\/viewer\/assets|docs|deploy|examples)\/.*|(README|CHANGELOG|SECURITY)\.md|LICENSE|package\.json)$/;
   expect(paths.filter((file) => !expected.test(file))).toEqual(["dist/scenario.schema.json", "packaging/start.mjs"]);
