@@ -5,7 +5,7 @@ import type { Outcome } from "./outcomes.ts";
 import { hasFailed, hasWaited, waitOf } from "./outcomes.ts";
 
 const LISTED_MAX = 3;
-const NO_IMPACT = "There was no outage, further election, expired session or failed request.";
+const NO_IMPACT = "There was no outage, new election, expired session or failed request.";
 
 /** A sentence for each kind of impact that the run had. */
 export function formatImpact(
@@ -43,8 +43,9 @@ function formatOutages(outages: Impact["outages"]): string[] {
 function formatElections(elections: Impact["elections"]): string[] {
   if (elections.length === 0) return [];
   const winners = elections.slice(0, LISTED_MAX).map(({ leader, at }) => `${leader} at ${instant(at)}`);
-  const more = elections.length > LISTED_MAX ? [`${grouped(elections.length - LISTED_MAX)} more`] : [];
-  return [`${plural(elections.length, "election")} after the first chose ${list([...winners, ...more])}.`];
+  const held = `There ${elections.length === 1 ? "was" : "were"} ${plural(elections.length, "new election")}`;
+  if (elections.length > LISTED_MAX) return [`${held}. The first ${LISTED_MAX} were won by ${list(winners)}.`];
+  return [`${held}, won by ${list(winners)}.`];
 }
 
 function formatDisconnections(periods: Impact["disconnections"]): string[] {
@@ -63,22 +64,23 @@ function formatExpiries(expiries: Impact["expiredSessions"]): string[] {
   const first = instant(expiries[0]!.at);
   const last = instant(expiries.at(-1)!.at);
   const when = first === last ? `at ${first}` : `between ${first} and ${last}`;
-  return [`${plural(expiries.length, "session")} of ${formatClients(expiries)} expired ${when}.`];
+  return [`${plural(expiries.length, "session")} expired ${when}, which affected ${formatClients(expiries)}.`];
 }
 
 function formatFailures(outcomes: readonly Outcome[]): string[] {
   const failed = outcomes.filter(hasFailed);
   if (failed.length === 0) return [];
-  const part = (result: Outcome["result"], text: string): string[] => {
-    const count = failed.filter((one) => one.result === result).length;
-    return count > 0 ? [`${grouped(count)} ${text}`] : [];
-  };
-  const kinds = [
-    ...part("no reply", "got no reply"),
-    ...part("not sent", "could not be sent"),
-    ...part("refused", `got an error (${formatErrors(failed)})`),
-  ];
-  return [`${grouped(failed.length)} of ${plural(outcomes.length, "request")} failed: ${list(kinds)}.`];
+  const causes = [
+    { result: "no reply", text: "got no reply" },
+    { result: "not sent", text: "could not be sent" },
+    { result: "refused", text: `got an error (${formatErrors(failed)})` },
+  ]
+    .map(({ result, text }) => ({ text, count: failed.filter((one) => one.result === result).length }))
+    .filter(({ count }) => count > 0);
+  const subject = formatShare(failed.length, outcomes.length, "request");
+  if (causes.length === 1)
+    return [`${subject} failed because ${failed.length === 1 ? "it" : "they"} ${causes[0]!.text}.`];
+  return [`${subject} failed. Of those, ${list(causes.map(({ count, text }) => `${grouped(count)} ${text}`))}.`];
 }
 
 function formatWaits(outcomes: readonly Outcome[], kind: Outcome["kind"]): string[] {
@@ -91,18 +93,27 @@ function formatWaits(outcomes: readonly Outcome[], kind: Outcome["kind"]): strin
     .map(formatLength);
   const shortest = lengths[0];
   const longest = lengths.at(-1);
-  const range = shortest === longest ? longest : `${shortest} to ${longest}`;
+  const range = shortest === longest ? longest : `between ${shortest} and ${longest}`;
   const median =
     shortest !== longest && lengths.length > 2 ? ` (median ${lengths[Math.floor(lengths.length / 2)]})` : "";
   const pending = waited.filter(({ result }) => result === "pending").length;
-  const open = pending > 0 ? `, and ${grouped(pending)} of them had no result at the end` : "";
-  return [`${grouped(waited.length)} of ${plural(all.length, kind)} waited for ${range}${median}${open}.`];
+  const which = pending === waited.length ? "" : `${grouped(pending)} of them `;
+  const open = pending > 0 ? `, and ${which}still had no result at the end` : "";
+  return [`${formatShare(waited.length, all.length, kind)} waited for ${range}${median}${open}.`];
+}
+
+/** The subject of a sentence: "The only write", "Both writes", "All 8 writes" or "3 of 8 writes". */
+function formatShare(count: number, total: number, noun: string): string {
+  if (count < total) return `${grouped(count)} of ${plural(total, noun)}`;
+  if (total === 1) return `The only ${noun}`;
+  return total === 2 ? `Both ${noun}s` : `All ${plural(total, noun)}`;
 }
 
 function formatAnswers(outcomes: readonly Outcome[]): string[] {
   const negative = outcomes.filter(({ result, error }) => result === "answered" && error !== undefined);
   if (negative.length === 0) return [];
-  return [`${plural(negative.length, "request")} got a regular answer other than OK (${formatErrors(negative)}).`];
+  const requests = plural(negative.length, "request");
+  return [`${requests} got a normal error reply (${formatErrors(negative)}), which does not count as a failure.`];
 }
 
 /** The most frequent first. */

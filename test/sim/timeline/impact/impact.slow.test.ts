@@ -141,7 +141,7 @@ test.each([{}, standalone, { ...standalone, config: { tickTime: 100, maxSessionT
   (more) => {
     const writes = { at: 1500, op: "setData", path: "/", expect: "OK", within: 1500, repeat: { times: 8, every: 500 } };
     const { impact } = run([slowDisks(600)], { ...more, clients: [client([writes])] });
-    expect(impact).toEqual([expect.stringMatching(/^8 of 8 writes waited for \d+ ms to 1\.\d s \(median/)]);
+    expect(impact).toEqual([expect.stringMatching(/^All 8 writes waited for between \d+ ms and 1\.\d s \(median/)]);
   },
 );
 
@@ -159,15 +159,15 @@ test.each([false, true])("a request waits from the time that it falls due (libra
   const steps = [...writer.steps, { at: 3000, op: "getData", path: "/a" }];
   const clients = [{ ...client(steps), library, pipeline: 1 }];
   const { impact } = run([{ kind: "partition", groups: [["client1"], ["servers"]], lasts: 14_000 }], { clients });
-  expect(impact).toEqual(["1 of 1 write waited for 13.5 s.", "1 of 1 read waited for 12 s."]);
+  expect(impact).toEqual(["The only write waited for 13.5 s.", "The only read waited for 12 s."]);
 });
 
 test("NODEEXISTS is an answer, and the refusal of a full disk is a failure even if the step expects it", () => {
   const create = (at, result) => ({ at, op: "create", path: "/a", expect: result });
   const answered = [create(500, "OK"), create(600, "NODEEXISTS")];
   expect(run([], { clients: [client(answered)] }).impact).toEqual([
-    "There was no outage, further election, expired session or failed request.",
-    "1 request got a regular answer other than OK (NODEEXISTS).",
+    "There was no outage, new election, expired session or failed request.",
+    "1 request got a normal error reply (NODEEXISTS), which does not count as a failure.",
   ]);
   const refused = [{ at: 1100, op: "create", path: "/b" }, create(3800, "NOTREADONLY")];
   const { measured, impact } = run([fullDisk(0)], { ...standalone, clients: [client([...answered, ...refused])] });
@@ -212,7 +212,7 @@ test("steps that are overdue when a violation ends the run still wait", () => {
   const faults = [{ when: { at: 1000 }, fault: { kind: "pause", host: "client1", lasts: 9000 } }];
   const clients = [writer, client([{ at: 5500, op: "getData", path: "/none", expect: "OK" }])];
   const { impact } = timelineOf(scenario({ config, calmAt: 20_000, clients, faults }));
-  expect(impact).toContain("1 of 1 write waited for 4 s, and 1 of them had no result at the end.");
+  expect(impact).toContain("The only write waited for 4 s, and still had no result at the end.");
 });
 
 test("a first election that outlasts the scenario is an outage, even without a fault", () => {
