@@ -375,9 +375,19 @@ const FAULT: Keys = {
   down: ['The time until the host restarts, or `"forever"`.'],
   stale: ['The time for which DNS still has the old address, or `"forever"`.'],
   name: ["A part of a file's name."],
+  verb: [
+    '`"sync"` is an fsync, and `"reserve"` preallocates a file. With `"inspect"` a server looks for files that another',
+    'process has removed, and with `"reclaim"` it prepares to write them again. Those two occur only after `removeFiles`.',
+  ],
+  files: [
+    '`"history"` is the logs and the snapshots. `"epochs"`, `"lineage"` and `"marks"` are small files in which a server',
+    'records its epochs, where its history came from, and how far it goes. `"all"` is every file in the `version-2`',
+    'directories, and `"directories"` removes those directories too.',
+  ],
   power: [
-    'Which unsynced writes survive a power loss. With `"nothing"`, all of them are lost. Without `power`, only the',
-    "process ends, and its completed writes survive.",
+    'Which unsynced writes survive a power loss: `"nothing"`, `"everything"`, the earlier ones (`"prefix"`), the later',
+    'ones (`"suffix"`), random `"sectors"`, or one of these for each file (`"mixed"`). Without `power`, only the',
+    "process ends, and its completed writes survive. Real servers do not support `power` or `again`.",
   ],
   seed: ["Decides which of the unsynced writes survive. The default is 0."],
   again: [

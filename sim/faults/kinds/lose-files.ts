@@ -31,7 +31,7 @@ export interface LoseFiles {
 
 export const loseFiles: FaultKind<LoseFiles> = {
   kind: "loseFiles",
-  about: "a server restarts without its logs or snapshots",
+  about: "a server is killed, and restarts without its logs or snapshots",
   schema: exactly({ kind: v.literal("loseFiles"), host: text, files: oneOf(LOSABLE), down: lasting }),
   example: { kind: "loseFiles", host: "server1", files: "logs", down: 500 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: true, isDeferred: false },
