@@ -2,6 +2,9 @@
  * Plans the outages in which no process reaches any server. A long one uses up retries and deadlines, however the code
  * counts them. A restart of all servers at a lost reply lets a new session meet the unfinished work of its predecessor,
  * which the servers keep for another timeout.
+ *
+ * They cannot replace the outages of outages.ts, which begin at one particular call and may separate two processes.
+ * `isEnsembleOutage` recognizes them by their faults alone, so that it works in the replay of a saved run too.
  */
 import { crashAt, partitionAt } from "../../sim/faults/records.ts";
 import { restartLength } from "../faults/faults.ts";

@@ -4,7 +4,7 @@
  *
  * The period ends one second after the last of these: the end of the jobs and the start of the last process; the first
  * time that a service passes each kind of point, within the look-ahead or the period learned so far; and twice the
- * delay of a service's longest timer, or once if twice exceeds the bound.
+ * delay of a service's longest timer, or once if twice exceeds the bound. A timer of `KEEP_ALIVE` or more is ignored.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
