@@ -78,6 +78,8 @@ function formatFailures(outcomes: readonly Outcome[]): string[] {
     .map(({ result, text }) => ({ text, count: failed.filter((one) => one.result === result).length }))
     .filter(({ count }) => count > 0);
   const subject = formatShare(failed.length, outcomes.length, "request");
+  if (failed.every(({ result }) => result === "no reply"))
+    return [`${subject} got no reply, and may or may not have taken effect.`];
   if (causes.length === 1)
     return [`${subject} failed because ${failed.length === 1 ? "it" : "they"} ${causes[0]!.text}.`];
   return [`${subject} failed. Of those, ${list(causes.map(({ count, text }) => `${grouped(count)} ${text}`))}.`];

@@ -15,7 +15,7 @@ test.each([
 });
 
 test.each([
-  [["no reply"], "The only request failed because it got no reply."],
+  [["no reply"], "The only request got no reply, and may or may not have taken effect."],
   [["not sent", "not sent"], "Both requests failed because they could not be sent."],
   [["answered", "refused"], "1 of 2 requests failed because it got an error (NOTREADONLY)."],
   [
