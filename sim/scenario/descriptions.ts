@@ -380,8 +380,8 @@ const FAULT: Keys = {
     'process has removed, and with `"reclaim"` it prepares to write them again. Those two occur only after `removeFiles`.',
   ],
   files: [
-    '`"history"` is the logs and the snapshots. `"epochs"`, `"lineage"` and `"marks"` are small files in which a server',
-    'records its epochs, where its history came from, and how far it goes. `"all"` is every file in the `version-2`',
+    '`"history"` is the logs and the snapshots. `"previousLog"` is the log before the newest. `"epochs"`, `"lineage"`',
+    'and `"marks"` are small files that describe the history of a server. `"all"` is every file in the `version-2`',
     'directories, and `"directories"` removes those directories too.',
   ],
   power: [

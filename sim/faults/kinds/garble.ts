@@ -17,7 +17,7 @@ export interface Garble {
 
 export const garble: RealFaultKind<Garble> = {
   kind: "garble",
-  about: "byte `at` of the next segment is corrupted",
+  about: "byte `at` of the next TCP segment is corrupted",
   schema: exactly({
     kind: v.literal("garble"),
     from: text,

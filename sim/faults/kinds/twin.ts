@@ -16,7 +16,7 @@ export interface Twin {
 
 export const twin: RealFaultKind<Twin> = {
   kind: "twin",
-  about: "a server restarts with another server's myid, `id`, and later with its own",
+  about: "a server restarts with `id` as its myid, which another server has too, and later with its own",
   schema: exactly({ kind: v.literal("twin"), host: text, id: natural, lasts: lasting }),
   example: { kind: "twin", host: "server3", id: 1, lasts: 1500 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
