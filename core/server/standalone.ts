@@ -183,7 +183,6 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
   }
 
   onDrained(cx: Context, conn: ConnId): void {
-    if (this.#stopping) return;
     this.#port.begin(cx);
     this.#port.onDrained(cx, conn);
     this.#parts.replies.flush(cx);
@@ -224,6 +223,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
 
   onStopRequested(cx: Context): void {
     this.#stopping = true;
+    this.#port.holdInput();
     this.#stopWhenIdle(cx);
   }
 

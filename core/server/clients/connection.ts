@@ -28,6 +28,8 @@ export const Hold = {
   login: 16,
   /** This turn of the event loop has done its maximum of work. */
   turn: 32,
+  /** The server is stopping. This hold never ends. */
+  stop: 64,
 } as const;
 
 export type LinkPhase =

@@ -153,6 +153,11 @@ export class ClientPort implements ConnectionControl {
     for (const link of this.#links.values()) this.#state?.watches.removeWatcher(link, 0);
   }
 
+  /** The server is stopping: no more input is parsed, but the requests in process still get their replies. */
+  holdInput(): void {
+    for (const link of this.#links.values()) link.holds |= Hold.stop;
+  }
+
   /** Stops serving, and closes the connections that have or await a session. Pending requests get no reply. */
   unserve(cx: Context): void {
     this.#requests.unserve();

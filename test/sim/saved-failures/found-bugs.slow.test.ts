@@ -46,3 +46,16 @@ test("L1: where large requests are limited, the clients of a dense run set their
   for (const { watchBatch, dialect } of limited.flatMap(({ clients }) => clients))
     expect(watchBatch ?? dialect?.watchesPerPacket).toBeDefined();
 });
+
+test("a stopping standalone server starts none of the requests that a throttled connection has buffered", () => {
+  const scenario = JSON.parse(textOf("send-queue-drains-during-a-stop")) as object;
+  const steps = [
+    { at: 0, op: "exists", path: "/" },
+    { at: 1000, op: "create", path: "/a", expect: "OK" },
+    { at: 1000, op: "create", path: "/b" },
+    { at: 1000, op: "create", path: "/c" },
+    { at: 1000, op: "create", path: "/d", expect: "CONNECTIONLOSS" },
+  ];
+  const throttled = { ...scenario, config: { globalOutstandingLimit: 1 }, clients: [{ steps }] };
+  expect(timelineOf(readScenario(JSON.stringify(throttled))).report.violation).toBeUndefined();
+});

@@ -297,4 +297,12 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: patch("F6", "core/zab/install.js", "host.isTreeFuzzy === true", "false"),
     reaches: "SNAP",
   },
+  "send-queue-drains-during-a-stop": {
+    bug: patch(
+      "unexpected result",
+      "core/server/standalone.js",
+      "this.#port.onDrained(cx, conn)",
+      "this.#stopping || this.#port.onDrained(cx, conn)",
+    ),
+  },
 };
