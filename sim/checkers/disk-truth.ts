@@ -230,6 +230,7 @@ export class DiskTruth implements Checker {
   onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     const { verb } = request;
     this.removals.onDiskOp(host, request, outcome);
+    if (outcome.kind === "read" && request.name.endsWith("Epoch")) this.#rereadEpoch(host, request.name, outcome.bytes);
     if (verb === "readAt" || verb === "list" || verb === "reserve") return;
     const server = this.#servers.of(host);
     const ok = outcome.kind !== "failed";
@@ -293,6 +294,15 @@ export class DiskTruth implements Checker {
   onExit(host: string, power: boolean, exit?: Exit): void {
     if (this.removals.onExit(host, exit) !== undefined) this.noteDamage(host);
     this.reread(host, power);
+  }
+
+  /** A fault may have changed the file since the server's last exit. The new number counts once the server reads it. */
+  #rereadEpoch(host: string, file: string, bytes: Uint8Array): void {
+    const server = this.#servers.of(host);
+    const state = server.files.get(normalize(file));
+    if (state?.mayBeCorrupt !== true) return;
+    state.text = textOf(bytes);
+    recordIfDurable(server, state);
   }
 
   #readRewrittenLog(host: string, state: FileState): void {

@@ -233,4 +233,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "read-of-a-probe-counts-as-large": {
     bug: patch("L9", "sim/run/phases/aftermath.js", "counted(READ_BYTES)", "0"),
   },
+  "accepted-epoch-is-corrupted-while-its-server-is-down": {
+    bug: patch("Z1", "sim/checkers/disk-truth.js", 'request.name.endsWith("Epoch")', "false"),
+  },
 };
