@@ -55,6 +55,12 @@ export interface EarlyConnection {
 
 const NO_PROPOSALS: readonly Proposal[] = [];
 
+/**
+ * Which of a new leader's two files has to be durable before the other is written. A leader without a txn compares them
+ * to tell whether the lineage is its own, so a crash between the writes must not change that answer.
+ */
+type FirstWrite = "currentEpoch" | "lineage" | "either";
+
 export class Leader implements Role, LearnerEvents {
   readonly kind = "leading";
   readonly #host: RoleHost;
@@ -335,9 +341,9 @@ export class Leader implements Role, LearnerEvents {
     this.#beginPhase(cx, "synchronizing");
     this.#versionInitialConfig(cx);
     this.#newLeaderAcks = view.ackSet();
-    this.#beginSpan(cx);
+    const firstWrite = this.#beginSpan(cx);
     // The learners need not wait for these writes, because the leader is not established without them.
-    this.#adoptEpoch(cx);
+    this.#adoptEpoch(cx, firstWrite);
     this.#learners.catchUpAll(cx);
   }
 
@@ -351,7 +357,7 @@ export class Leader implements Role, LearnerEvents {
   }
 
   /** Adds this epoch to the lineage in memory, which the learners are sent with DIFF, TRUNC or SNAP. */
-  #beginSpan(cx: Context): void {
+  #beginSpan(cx: Context): FirstWrite {
     const { state, epochs, lineage, prng } = this.#host;
     const first = packZxid(this.#epoch, 0);
     const last = state.tree.lastProcessedZxid;
@@ -359,14 +365,17 @@ export class Leader implements Role, LearnerEvents {
     // An ensemble that no client has used keeps its identity, or a member that was absent would return as a foreign one.
     const hasOwnLineage = epochs.current > 0 && lineage.spans.every(({ from }) => epochOf(from) <= epochs.current);
     const beginsEmpty = last === ZXID_ZERO && !hasOwnLineage;
+    const hadLineage = lineage.identity !== undefined || lineage.spans.length > 0;
     if (beginsEmpty) lineage.forgetEnsemble();
     const identity = lineage.identity ?? drawIdentity(prng.fork("identity"), cx.wall, state.tree);
     // Nothing precedes a restored tree, which has a zxid of this epoch.
     lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"), identity);
+    if (last !== ZXID_ZERO || !hadLineage) return "either";
+    return beginsEmpty ? "lineage" : "currentEpoch";
   }
 
   /** Stores currentEpoch and the lineage, and then counts the leader's own ACK of NEWLEADER. */
-  #adoptEpoch(cx: Context): void {
+  #adoptEpoch(cx: Context, first: FirstWrite): void {
     invariant(!this.#adopted, "a leader adopts its epoch once");
     const { myId, epochs, lineage, disk } = this.#host;
     let writes = 2;
@@ -374,15 +383,24 @@ export class Leader implements Role, LearnerEvents {
       // The role has ended, since the leader cannot be established before both writes are done.
       if (this.#phase !== "synchronizing") return;
       if (failure !== undefined) return this.#end(failure);
-      if (--writes > 0) return;
+      if (--writes > 0) {
+        if (first === "lineage") storeEpoch(then);
+        if (first === "currentEpoch") storeLineage(then);
+        return;
+      }
       this.#adopted = true;
       this.#newLeaderAcks!.add(myId);
       this.#considerEstablished(then);
     };
-    epochs.setCurrent(cx, this.#epoch, (then, ok) =>
-      onStored(then, ok ? undefined : "the new epoch cannot be written to disk"),
-    );
-    this.#recording = disk.run(cx, lineage.write.bind(lineage), (then, error) => onStored(then, error?.message));
+    const storeEpoch = (now: Context): void =>
+      epochs.setCurrent(now, this.#epoch, (then, ok) =>
+        onStored(then, ok ? undefined : "the new epoch cannot be written to disk"),
+      );
+    const storeLineage = (now: Context): void => {
+      this.#recording = disk.run(now, lineage.write.bind(lineage), (then, error) => onStored(then, error?.message));
+    };
+    if (first !== "lineage") storeEpoch(cx);
+    if (first !== "currentEpoch") storeLineage(cx);
   }
 
   /** initLimit bounds the time without progress, not the size of a tree. */

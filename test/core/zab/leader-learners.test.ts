@@ -171,6 +171,22 @@ test("leader: without a txn, it drops a lineage that goes beyond its own epoch, 
   expect([spans.map(({ from }) => show(from)), identity.id === 7, identity.beganEmpty]).toEqual([["3:0"], false, true]);
 });
 
+test.each([
+  ["its own", "currentEpoch", "lineage", "span 100000000 0 9\n"],
+  ["a foreign", "lineage", "currentEpoch", "span 100000000 0 9\nspan 200000000 100000005 8\n"],
+])("leader: with no txn and %s lineage, it stores %s before %s", (_, first, second, spans) => {
+  const bench = new LeaderBench({ epoch: 1 });
+  bench.lineage.adopt(parseLineage(`ensemble 7 data 0\n${spans}`));
+  failSyncs(bench, first);
+  bench.lead();
+  bench.accept(1).announce(2);
+  bench.run();
+  bench.join(2, { accepted: 2 });
+  bench.settle(bench.disk);
+  expect(bench.left).toContain("cannot be written");
+  expect(second === "lineage" ? bench.lineage.isStored : bench.epochs.current > 1).toBe(false);
+});
+
 test.each(["acceptedEpoch", "currentEpoch", "lineage"])("leader: it steps down if %s cannot be written", (file) => {
   const bench = new LeaderBench({ voters: [3] });
   failSyncs(bench, file);

@@ -305,4 +305,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
       "this.#stopping || this.#port.onDrained(cx, conn)",
     ),
   },
+  "empty-leader-is-killed-as-it-stores-its-lineage": {
+    bug: patch("L1", "core/zab/leader/leader.js", "!hadLineage", "true"),
+  },
 };
