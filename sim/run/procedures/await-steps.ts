@@ -17,6 +17,7 @@ import type { Waiting } from "../../../core/server/data-loss/wait-messages.ts";
 import { ANOTHER_DATA_DIR, GO_ON_FROM, MAY_BE_AHEAD } from "../../../core/server/data-loss/wait-messages.ts";
 import { WAITS } from "../../../core/server/data-loss/waits.ts";
 import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
+import { majorityOf } from "../../ensemble/electorate.ts";
 import { nameOf } from "../../base/names.ts";
 import type { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
@@ -149,8 +150,9 @@ export function awaitReason(
     !run.emptied.has(server) ||
     waitingOf(run, server)?.kind === "ensemble" ||
     run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;
-  const doAllWait = run.waitFor(() =>
-    servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server)),
+  const hasMissedQuorum = missedQuorumOf(run, servers);
+  const doAllWait = run.waitFor(
+    () => hasMissedQuorum() || servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server)),
   );
   for (const server of keepsAll ? servers : []) {
     const tree = run.deployment.statusOf(server)?.state?.tree;
@@ -161,7 +163,31 @@ export function awaitReason(
     const unrecorded = hosts.length === 0 ? "" : finding`; no loss is recorded on ${{ hosts }}`;
     return reportUnmet(finding`not every server waits and states a reason: ${formatStates(run, servers)}${unrecorded}`);
   }
-  for (const server of servers) run.told.set(server, waitingOf(run, server)!);
+  for (const server of servers) {
+    const waiting = waitingOf(run, server);
+    if (waiting === undefined) run.told.delete(server);
+    else run.told.set(server, waiting);
+  }
+}
+
+/**
+ * A member returns to others of its own ensemble, which have served in an earlier epoch than its own. The condition holds
+ * once it serves after a fault, if no quorum of them has told it that they serve.
+ */
+function missedQuorumOf(run: ProcedureRun, servers: readonly string[]): () => boolean {
+  const server = servers[0]!;
+  const others = [...run.deployment.started].filter((one) => one !== server);
+  const firstWriteOf = (one: string): string | undefined => run.histories.bestCopy([one])[0];
+  const first = firstWriteOf(server);
+  const isOneEnsemble = first !== undefined && others.every((one) => firstWriteOf(one) === first);
+  const isAhead = run.truth.epochOf(server, "currentEpoch") > run.lastEpoch;
+  if (servers.length > 1 || !run.hasTwoEnsembles || !isOneEnsemble || !isAhead) return () => false;
+  const voters = majorityOf([server, ...others]);
+  return () => {
+    const wasTold = voters.isQuorum(run.servingReports.knownTo(server));
+    const hasFault = run.world.faultLog.strikes.length > 0;
+    return !wasTold && hasFault && run.deployment.ensemble.roles.of(server).epoch > 0;
+  };
 }
 
 /** Only a wait for other members or for the operator. Every member that does not serve has some reason. */

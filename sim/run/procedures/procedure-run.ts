@@ -20,6 +20,7 @@ import { FileReader } from "./files.ts";
 import { Histories } from "./histories.ts";
 import { PROCEDURE_PREMISE } from "../../scenario/procedure.ts";
 import { ProcedureChecks } from "./procedure-checks.ts";
+import { ServingReports } from "./serving-reports.ts";
 import { Verdict } from "../verdict.ts";
 import { Writers } from "./writers.ts";
 import { observerOf } from "../../faults/fact-listener.ts";
@@ -41,6 +42,7 @@ export class ProcedureRun {
   /** Tracks what is on the disks, for timelines and `checks`. It reports nothing here, since histories may reuse zxids. */
   readonly truth: DiskTruth;
   readonly checks: ProcedureChecks;
+  readonly servingReports: ServingReports;
   readonly marks: Marks = new Marks();
   readonly choice: Choice = new Choice(() =>
     [...this.deployment.started].some((server) => this.truth.hasGivenUpHistory(server)),
@@ -55,6 +57,8 @@ export class ProcedureRun {
   hasTwoEnsembles = false;
   /** What each server told the operator at its last `awaitReason`. */
   readonly told: Map<string, Waiting> = new Map();
+  /** The epoch that a leader has established last, which need not be the highest. */
+  lastEpoch = 0;
   /** The operator has stopped or started a server of the source beside a running clone. */
   isSourceRestarted = false;
   /** No fault lasts, and none is still to come. */
@@ -96,6 +100,7 @@ export class ProcedureRun {
     );
     const { world, roles } = this.deployment.ensemble;
     this.world = world;
+    this.servingReports = new ServingReports(world);
     this.checks = new ProcedureChecks(scenario, this.deployment, this.truth, this.verdict);
     this.reader = new FileReader(scenario.config, scenario.oneVolume);
     this.histories = new Histories(this.reader, (server) => world.host(server).disk, report);
@@ -119,6 +124,7 @@ export class ProcedureRun {
   #onEstablished(isClone: boolean, epoch: number): void {
     const latest = this.#latestEpochs[Number(isClone)]!;
     this.hasTwoEnsembles ||= epoch <= latest;
+    this.lastEpoch = epoch;
     this.#latestEpochs[Number(isClone)] = Math.max(epoch, latest);
   }
 

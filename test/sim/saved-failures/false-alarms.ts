@@ -236,4 +236,8 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "accepted-epoch-is-corrupted-while-its-server-is-down": {
     bug: patch("Z1", "sim/checkers/disk-truth.js", 'request.name.endsWith("Epoch")', "false"),
   },
+  "quorum-ends-before-a-later-member-hears-of-it": {
+    bug: patch("H5", "sim/run/procedures/await-steps.js", "!wasTold && «hasFault»", "false"),
+    reaches: "history set aside",
+  },
 };
