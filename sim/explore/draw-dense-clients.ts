@@ -37,6 +37,8 @@ const READER_KINDS: readonly Kind[] = [
   "manyWatches",
 ];
 const CHROOT = "/d0";
+/** A real server raises `learnerQueueBytes` until a learner's queue holds this many writes of the maximum size. */
+const WRITES_PER_QUEUE = 4;
 
 /** `periods`: when the clients are busy. */
 export function drawDenseClients(
@@ -46,7 +48,9 @@ export function drawDenseClients(
   focus: Focus,
   isSaturated: boolean,
 ): ClientPlan[] {
-  const mix = { ...drawMix(prng, base, focus.acts ?? [], isSaturated), ...focus.mix };
+  const wanted = { ...drawMix(prng, base, focus.acts ?? [], isSaturated), ...focus.mix };
+  const fitting = Math.floor((base.ensemble.learnerQueueBytes ?? Infinity) / WRITES_PER_QUEUE);
+  const mix = { ...wanted, dataMax: Math.min(wanted.dataMax, fitting) };
   const count = 2 + prng.below(3);
   const drawMoment = (): Millis => {
     const [from, until] = pick(prng, periods);

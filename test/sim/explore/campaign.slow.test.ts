@@ -167,6 +167,16 @@ test("the queue of a run with slow learners holds a lineage and a batch, without
   expect(least).toBeLessThan(4000);
 });
 
+test("the queue of a run with slow learners holds four of its largest nodes, as on a real server", () => {
+  const drawn = Array.from({ length: 300 }, (_, seed) => drawDense(seed, 0).scenario);
+  const limited = drawn.filter(({ about }) => about.includes("slow learners"));
+  expect(limited.length).toBeGreaterThan(5);
+  for (const { ensemble, clients } of limited) {
+    const sizes = clients.flatMap(({ steps }) => steps.map(({ data }) => (typeof data === "number" ? data : 0)));
+    expect(4 * Math.max(...sizes)).toBeLessThanOrEqual(ensemble.learnerQueueBytes ?? Infinity);
+  }
+});
+
 test("merge: refuses reports of different campaigns, with the reason", () => {
   const refusal =
     (other: CampaignReport): (() => unknown) =>
