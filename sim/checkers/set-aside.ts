@@ -2,7 +2,7 @@
  * A server moves its data files to a `set-aside` directory when they belong to another history. While there is only one
  * history, it may do so only if its snapshot contains txns that were never committed (H6).
  *
- * A second history can also begin without a loss, before the first txn is committed. A member takes an epoch's lineage
+ * A second history can also begin without a loss, before the first txn is committed. A learner takes an epoch's lineage
  * before it adopts the epoch. If its role ends in between, and it then leads without a txn, it draws a new identity,
  * because the lineage may be another ensemble's.
  */
@@ -19,7 +19,7 @@ const MOVED_SNAPSHOT = /\/(set-aside\.[^/]+)\/version-2\/snapshot\.([0-9a-f]+)/;
 interface Epochs {
   promised: number;
   adopted: number;
-  /** The promised epoch when the member last received a lineage, or began to store one. */
+  /** The promised epoch when the member last received a leader's lineage. */
   ofLineage: number;
 }
 
@@ -50,7 +50,8 @@ export class SetAside implements Observer {
   }
 
   onSynced(host: string): void {
-    this.#takeLineage(host);
+    const epochs = this.#epochsOf(host);
+    epochs.ofLineage = epochs.promised;
   }
 
   onRole(host: string, role: RoleName): void {
@@ -58,8 +59,7 @@ export class SetAside implements Observer {
     if (role === "leading" && ofLineage > adopted) this.#unadopted.push(ofLineage);
   }
 
-  onDiskOp(host: string, { verb, name, otherName }: DiskRequest): void {
-    if (verb === "append" && name.endsWith("/lineage.tmp")) this.#takeLineage(host);
+  onDiskOp(host: string, { verb, otherName }: DiskRequest): void {
     const moved = verb === "rename" ? MOVED_SNAPSHOT.exec(otherName) : null;
     if (moved === null) return;
     const key = `${host} ${moved[1]}`;
@@ -70,7 +70,8 @@ export class SetAside implements Observer {
   /** `chain`: the zxids of the committed history. */
   check(chain: readonly number[], report: ReportViolation): void {
     for (const { host, zxid, adopted } of this.#moved.values()) {
-      if (this.#hasBegunAnewAfter(adopted, chain)) continue;
+      const epoch = Math.max(adopted, epochOf(zxid as Zxid));
+      if (this.#hasBegunAnewAfter(epoch, chain)) continue;
       const isCommitted =
         counterOf(zxid as Zxid) === 0 ? this.#established.has(epochOf(zxid as Zxid)) : chain.includes(zxid);
       if (isCommitted)
@@ -78,14 +79,9 @@ export class SetAside implements Observer {
     }
   }
 
-  #hasBegunAnewAfter(adopted: number, chain: readonly number[]): boolean {
+  #hasBegunAnewAfter(last: number, chain: readonly number[]): boolean {
     const isBeforeAllTxns = (epoch: number): boolean => chain.every((zxid) => epochOf(zxid as Zxid) > epoch);
-    return this.#unadopted.some((epoch) => adopted <= epoch && isBeforeAllTxns(epoch));
-  }
-
-  #takeLineage(host: string): void {
-    const epochs = this.#epochsOf(host);
-    epochs.ofLineage = epochs.promised;
+    return this.#unadopted.some((epoch) => last <= epoch && isBeforeAllTxns(epoch));
   }
 
   #epochsOf(host: string): Epochs {

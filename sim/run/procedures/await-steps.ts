@@ -172,7 +172,7 @@ export function awaitReason(
 
 /**
  * A member returns to others of its own ensemble, which have served in an earlier epoch than its own. The condition holds
- * once it serves after a fault, if no quorum of them has told it that they serve.
+ * once it serves, if a fault has struck their quorum before they had told it that they serve.
  */
 function missedQuorumOf(run: ProcedureRun, servers: readonly string[]): () => boolean {
   const server = servers[0]!;
@@ -180,13 +180,14 @@ function missedQuorumOf(run: ProcedureRun, servers: readonly string[]): () => bo
   const firstWriteOf = (one: string): string | undefined => run.histories.bestCopy([one])[0];
   const first = firstWriteOf(server);
   const isOneEnsemble = first !== undefined && others.every((one) => firstWriteOf(one) === first);
-  const isAhead = run.truth.epochOf(server, "currentEpoch") > run.lastEpoch;
+  const epoch = run.truth.epochOf(server, "currentEpoch");
+  const isAhead = epoch > run.lastEpoch;
   if (servers.length > 1 || !run.hasTwoEnsembles || !isOneEnsemble || !isAhead) return () => false;
   const voters = majorityOf([server, ...others]);
   return () => {
     const wasTold = voters.isQuorum(run.servingReports.knownTo(server));
-    const hasFault = run.world.faultLog.strikes.length > 0;
-    return !wasTold && hasFault && run.deployment.ensemble.roles.of(server).epoch > 0;
+    const isServing = run.deployment.ensemble.roles.of(server).epoch > 0;
+    return isServing && !wasTold && run.servingQuorums.wasStruckBelow(epoch);
   };
 }
 

@@ -20,6 +20,7 @@ import { FileReader } from "./files.ts";
 import { Histories } from "./histories.ts";
 import { PROCEDURE_PREMISE } from "../../scenario/procedure.ts";
 import { ProcedureChecks } from "./procedure-checks.ts";
+import { ServingQuorums } from "./serving-quorums.ts";
 import { ServingReports } from "./serving-reports.ts";
 import { Verdict } from "../verdict.ts";
 import { Writers } from "./writers.ts";
@@ -43,6 +44,7 @@ export class ProcedureRun {
   readonly truth: DiskTruth;
   readonly checks: ProcedureChecks;
   readonly servingReports: ServingReports;
+  readonly servingQuorums: ServingQuorums;
   readonly marks: Marks = new Marks();
   readonly choice: Choice = new Choice(() =>
     [...this.deployment.started].some((server) => this.truth.hasGivenUpHistory(server)),
@@ -101,6 +103,7 @@ export class ProcedureRun {
     const { world, roles } = this.deployment.ensemble;
     this.world = world;
     this.servingReports = new ServingReports(world);
+    this.servingQuorums = new ServingQuorums(world);
     this.checks = new ProcedureChecks(scenario, this.deployment, this.truth, this.verdict);
     this.reader = new FileReader(scenario.config, scenario.oneVolume);
     this.histories = new Histories(this.reader, (server) => world.host(server).disk, report);

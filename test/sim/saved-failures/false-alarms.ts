@@ -12,7 +12,7 @@ const DRAIN_RENEWS_NOTHING = patch(
 /** Runs of a correct ensemble for which a checker reported a violation. The bug is the checker's. */
 export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "ensemble-begins-anew-before-its-first-commit": {
-    bug: patch("H6", "sim/checkers/set-aside.js", "this.#hasBegunAnewAfter(adopted, chain)", "false"),
+    bug: patch("H6", "sim/checkers/set-aside.js", "this.#hasBegunAnewAfter(epoch, chain)", "false"),
   },
   "voters-store-a-choice-in-their-lineage": {
     bug: patch("F6", "sim/checkers/disk/file-contents.js", "LINEAGE.exec(«text»)", 'text.replace("choice", "unknown")'),
@@ -237,7 +237,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("Z1", "sim/checkers/disk-truth.js", 'request.name.endsWith("Epoch")', "false"),
   },
   "quorum-ends-before-a-later-member-hears-of-it": {
-    bug: patch("H5", "sim/run/procedures/await-steps.js", "!wasTold && «hasFault»", "false"),
+    bug: patch("H5", "sim/run/procedures/await-steps.js", "run.servingQuorums.wasStruckBelow(epoch)", "false"),
     reaches: "history set aside",
   },
 };

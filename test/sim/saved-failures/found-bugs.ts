@@ -15,6 +15,15 @@ const withoutEarlierFiles = (find: string) => ({ violates: "Q2", edits: [EARLIER
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
+  // A planted bug, which an exemption of H5 must not excuse.
+  "quorum-outlasts-the-vote-of-a-later-member": {
+    bug: patch(
+      "H5",
+      "core/election/election.js",
+      "«this.#answer(cx, from)»;\n            if (isVoter)",
+      "n.peerEpoch > this.vote.peerEpoch ? this.host.onLeaderLooks(cx, true) : this.#answer(cx, from)",
+    ),
+  },
   "member-of-an-unused-ensemble-misses-the-joined-voters": {
     bug: patch("R4", "core/server/data-loss/rejoin.js", '"joined" in peer', "false"),
   },
