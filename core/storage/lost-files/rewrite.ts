@@ -12,7 +12,7 @@ import type { DataTree } from "../../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { attempt } from "../disk/disk-runner.ts";
 import { EPOCH_FILES } from "../member/epochs.ts";
-import { LOG_DIRECTORY, logFileName, logsIn, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
+import { LOG_DIRECTORY, logFileName, logsIn, REWRITE_NOTE, SNAPSHOT_DIRECTORY, snapshotsIn } from "../disk/files.ts";
 import { makeMarks, marksIn, reachedMarks } from "../member/history-marks.ts";
 import { entriesOf, listHistory } from "../disk/listing.ts";
 import type { LoggedTxn } from "../log/log-replay.ts";
@@ -55,15 +55,23 @@ export function* rewriteLost(
   lost: ReadonlySet<FileName>,
   recheck: () => DiskJob<unknown>,
 ): DiskJob {
-  yield* rewriteSmall(io, config, history?.log.writtenZxid, writeSmallFiles, lost);
+  yield* rewriteSmall(io, config, history && lastOnDisk(history, lost), writeSmallFiles, lost);
   if (history === undefined || ![...lost].some(isHistoryFile)) return;
   yield* writeTree(io, config, history, recheck);
   yield* writeUnapplied(io, history, lost);
 }
 
+/** The last txn that the files had. A lost snapshot can be ahead of the log, as on an observer that does not log. */
+function lastOnDisk({ log, applied }: HistoryInMemory, lost: ReadonlySet<FileName>): Zxid {
+  const snapshots = snapshotsIn(entriesFor(Array.from(lost, (file) => ({ file }))));
+  // The new snapshot has to reach the mark, and it ends with `applied`.
+  const inSnapshots = snapshots.map(({ zxid }) => Math.min(zxid, applied));
+  return Math.max(log.writtenZxid, ...inSnapshots) as Zxid;
+}
+
 /**
  * The first part of {@link rewriteLost}. It does not read the tree, so a member may apply txns meanwhile. `last` is the
- * last txn of the suspended log. Without one there is no history in memory, and the note of a repair stays.
+ * last txn that the files had. Without one there is no history in memory, and the note of a repair stays.
  */
 export function* rewriteSmall(
   io: DiskIo,

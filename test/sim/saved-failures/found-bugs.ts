@@ -317,4 +317,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "empty-leader-is-killed-as-it-stores-its-lineage": {
     bug: patch("L1", "core/zab/leader/leader.js", "!hadLineage", "true"),
   },
+  "newest-snapshot-of-an-observer-without-log-is-removed": {
+    bug: patch("D4", "core/storage/lost-files/rewrite.js", "Math.min(zxid, applied)", "0"),
+  },
 };
