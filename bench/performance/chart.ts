@@ -11,7 +11,13 @@ const KEEPS_UP = 0.97;
 const PACKAGES = ["vega@6.2.0", "vega-lite@6.4.1"];
 /** The background is transparent. These colors can be read on white and on black. */
 const TEXT = "#747d89";
-const LINES = ["#2f81f7", "#d1691a"];
+const LINES = ["#2f81f7", "#d1691a", "#8b949e"];
+/** So that the lines differ in more than their color. */
+const DASHES = [
+  [1, 0],
+  [1, 0],
+  [6, 4],
+];
 
 /** Its latencies are in milliseconds, over the rounds. */
 export interface Point {
@@ -64,7 +70,10 @@ function specificationOf(points: readonly Point[]): object {
     background: null,
     title: {
       text: "Latency with 10 % writes (lower is better)",
-      subtitle: "Three servers and the load share one machine. Each line ends at the highest load that was sustained.",
+      subtitle: [
+        "Three servers and the load share one machine.",
+        "Each line ends at the highest load that was sustained.",
+      ],
     },
     data: { values: points },
     encoding: {
@@ -81,7 +90,10 @@ function specificationOf(points: readonly Point[]): object {
       { mark: { type: "area", opacity: 0.15 }, encoding: { y: { ...latency, field: "least" }, y2: { field: "most" } } },
       {
         mark: { type: "line", point: { size: 50 }, strokeWidth: 2.5 },
-        encoding: { y: { ...latency, field: "median" } },
+        encoding: {
+          y: { ...latency, field: "median" },
+          strokeDash: { field: "side", title: null, scale: { domain: SIDES, range: DASHES } },
+        },
       },
     ],
     config: {

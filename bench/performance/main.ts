@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { script } from "../../test/support/script.ts";
 import { drawChart, pointsOf, RATES, workloadAt } from "./chart.ts";
+import type { Side } from "./figures.ts";
 import { Figures } from "./figures.ts";
 import { formatTable, WORKLOADS } from "./table.ts";
 
@@ -13,11 +14,23 @@ const CHART = "docs/images/latency.svg";
 const SAVED = ".vivarium/performance";
 /** Written last, so it marks a complete run. */
 const MACHINE = `${SAVED}/machine.txt`;
-/** -W limits the warm-up of Apache and of Vivarium. Most workloads are steady much sooner. */
-const METHOD = ["-n", "3", "-k", "5", "-s", "2", "-u", "0.3", "-W", "90,40"];
+const METHOD = ["-n", "3", "-k", "5", "-s", "2", "-u", "0.3"];
+/** The seconds of a warm-up, at most. Most workloads are steady much sooner. */
+const WARM_UP: Readonly<Record<Side, number>> = { Vivarium: 40, "Apache, tuned": 90, "Apache, default": 90 };
+/** Each Apache's name for `--against`. */
+const PEERS: Readonly<Partial<Record<Side, string>>> = {
+  "Apache, tuned": "apache",
+  "Apache, default": "apache-default",
+};
+/** The sides of each run. `npm run bench` puts this checkout last. */
+const RUNS = {
+  plain: ["Apache, tuned", "Apache, default", "Vivarium"],
+  tls: ["Apache, tuned", "Vivarium"],
+} as const satisfies Record<string, readonly Side[]>;
+type Run = keyof typeof RUNS;
 const BEFORE_CHART = "X5";
 
-const command = script("bench:performance", `measures against Apache for about 35 minutes, and writes ${PAGE}`)
+const command = script("bench:performance", `measures against Apache for about 45 minutes, and writes ${PAGE}`)
   .option("--saved", `measure nothing, and use the last run's figures in ${SAVED}`)
   .parse();
 process.chdir(path.join(import.meta.dirname, "../.."));
@@ -39,11 +52,12 @@ function measureAll(): void {
   writeFileSync(MACHINE, describeMachine());
 }
 
-function measure(name: string, options: readonly string[]): void {
-  const file = path.resolve(SAVED, `${name}.tsv`);
-  const { status } = spawnSync("bash", ["bench/server/run.sh", ...METHOD, ...options, "-o", file], {
-    stdio: "inherit",
-  });
+function measure(run: Run, options: readonly string[]): void {
+  const file = path.resolve(SAVED, `${run}.tsv`);
+  const against = RUNS[run].flatMap((side) => PEERS[side] ?? []).flatMap((peer) => ["--against", peer]);
+  const warmUps = RUNS[run].map((side) => WARM_UP[side]).join();
+  const words = ["bench/server/run.sh", ...against, ...METHOD, "-W", warmUps, ...options, "-o", file];
+  const { status } = spawnSync("bash", words, { stdio: "inherit" });
   if (status === 0) return;
   console.error(`The measurement failed, so ${PAGE} is unchanged.`);
   process.exit(status ?? 1);
@@ -63,7 +77,7 @@ function describeMachine(): string {
 }
 
 function writePage(): void {
-  const figuresOf = (name: string): Figures => new Figures(readFileSync(`${SAVED}/${name}.tsv`, "utf8"));
+  const figuresOf = (run: Run): Figures => new Figures(readFileSync(`${SAVED}/${run}.tsv`, "utf8"), RUNS[run]);
   const plain = figuresOf("plain");
   const sections = {
     machine: readFileSync(MACHINE, "utf8"),

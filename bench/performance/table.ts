@@ -1,7 +1,5 @@
 /** The tables of the manual's page on performance. */
-import { list } from "../../sim/base/text.ts";
 import type { Figures, Side } from "./figures.ts";
-import { SIDES } from "./figures.ts";
 
 /** In the order in which they run. The first ones warm up the code that the later ones share. */
 export const WORKLOADS: Readonly<Record<string, string>> = {
@@ -18,54 +16,59 @@ export const WORKLOADS: Readonly<Record<string, string>> = {
   X7: "writes of 200 KiB",
 };
 
-const COLUMNS = [
-  { key: "primary_per_s", name: "throughput", unit: "/s", per: 1, better: "higher" },
-  { key: "p99_us", name: "99th percentile", unit: " ms", per: 1000, better: "lower" },
-  { key: "server_cpu_us_per_op", name: "CPU", unit: " µs", per: 1, better: "lower" },
-  { key: "rss_peak_kib", name: "memory", unit: " MiB", per: 1024, better: "lower" },
-] as const;
-type Column = (typeof COLUMNS)[number];
+interface Column {
+  readonly name: string;
+  readonly key: string;
+  readonly peer: Side;
+  readonly better: "higher" | "lower";
+  /** A column without it has only the ratio. */
+  readonly unit?: { readonly symbol: string; readonly per: number };
+}
 
-const MARKS: Readonly<Record<Side, string>> = { Apache: "†", Vivarium: "‡" };
+const peer = "Apache, tuned";
+const COLUMNS: readonly Column[] = [
+  { name: "throughput", key: "primary_per_s", peer, better: "higher", unit: { symbol: "/s", per: 1 } },
+  { name: "99th percentile", key: "p99_us", peer, better: "lower", unit: { symbol: " ms", per: 1000 } },
+  { name: "CPU", key: "server_cpu_us_per_op", peer, better: "lower", unit: { symbol: " µs", per: 1 } },
+  { name: "memory", key: "rss_peak_kib", peer, better: "lower", unit: { symbol: " MiB", per: 1024 } },
+  { name: "throughput against the default", key: "primary_per_s", peer: "Apache, default", better: "higher" },
+];
+
+const MARKS: Readonly<Record<Side, { readonly mark: string; readonly subject: string }>> = {
+  "Apache, tuned": { mark: "†", subject: "The tuned Apache" },
+  Vivarium: { mark: "‡", subject: "Vivarium" },
+  "Apache, default": { mark: "§", subject: "The default Apache" },
+};
 /** A smaller difference counts as level. */
 const MARGIN = 0.05;
 
-/** The table, its footnotes, and the workloads in which Vivarium is behind, as Markdown. */
+/** The table and its footnotes, as Markdown. */
 export function formatTable(figures: Figures): string {
-  const isCold = (workload: string, side: Side): boolean => figures.median(workload, side, "warm_up_cut") > 0;
+  const columns = COLUMNS.filter((column) => figures.sides.includes(column.peer));
+  const coldIn = (workload: string): Side[] =>
+    figures.sides.filter((side) => figures.median(workload, side, "warm_up_cut") > 0);
   const rows = Object.entries(WORKLOADS).map(([workload, name]) => [
-    [name, ...SIDES.filter((side) => isCold(workload, side)).map((side) => MARKS[side])].join(" "),
-    ...COLUMNS.map((column) => formatCell(figures, workload, column)),
+    [name, ...coldIn(workload).map((side) => MARKS[side].mark)].join(" "),
+    ...columns.map((column) => formatCell(figures, workload, column)),
   ]);
-  const head = ["workload", ...COLUMNS.map(({ name }) => name)];
-  const rule = ["---", ...COLUMNS.map(() => "---:")];
+  const head = ["workload", ...columns.map(({ name }) => name)];
+  const rule = ["---", ...columns.map(() => "---:")];
   const table = [head, rule, ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
-  const footnotes = SIDES.filter((side) => Object.keys(WORKLOADS).some((workload) => isCold(workload, side))).map(
-    (side) => `${MARKS[side]} ${side} was not steady at the time limit of its warm-up, so it may do better than this.`,
-  );
-  return [table, ...footnotes, formatBehind(figures)].join("\n\n");
+  const footnotes = [...new Set(Object.keys(WORKLOADS).flatMap(coldIn))].map((side) => {
+    const { mark, subject } = MARKS[side];
+    return `${mark} ${subject} was not steady at the time limit of its warm-up, so it may do better than this.`;
+  });
+  return [table, ...footnotes].join("\n\n");
 }
 
 function formatCell(figures: Figures, workload: string, column: Column): string {
-  const value = figures.median(workload, "Vivarium", column.key) / column.per;
-  const cell = `${rounded(value)}${column.unit} (${rounded(figures.ratio(workload, column.key))}×)`;
-  return isBehind(figures, workload, column) ? `**${cell}**` : cell;
-}
-
-function formatBehind(figures: Figures): string {
-  const items = Object.entries(WORKLOADS).flatMap(([workload, name]) => {
-    const columns = COLUMNS.filter((column) => isBehind(figures, workload, column));
-    return columns.length > 0 ? `- ${name}: ${list(columns.map((column) => column.name))}` : [];
-  });
-  const behind = `more than ${100 * MARGIN} % behind Apache`;
-  return items.length > 0
-    ? `Vivarium is ${behind} in:\n\n${items.join("\n")}`
-    : `In none of these is Vivarium ${behind}.`;
-}
-
-function isBehind(figures: Figures, workload: string, { key, better }: Column): boolean {
-  const ratio = figures.ratio(workload, key);
-  return better === "higher" ? ratio < 1 - MARGIN : ratio > 1 + MARGIN;
+  const { key, unit, better } = column;
+  const ratio = figures.ratio(workload, column.peer, key);
+  const times = `${rounded(ratio)}×`;
+  const value = figures.median(workload, "Vivarium", key);
+  const cell = unit === undefined ? times : `${rounded(value / unit.per)}${unit.symbol} (${times})`;
+  const isBehind = better === "higher" ? ratio < 1 - MARGIN : ratio > 1 + MARGIN;
+  return isBehind ? `**${cell}**` : cell;
 }
 
 function rounded(value: number): string {

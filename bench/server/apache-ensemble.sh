@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Apache ZooKeeper as a side. The verb class-path prints APACHE_CLASSPATH, then the release in VIVARIUM_APACHE or from .ci/packages.
+# Apache ZooKeeper with its default settings, as a side.
+# The verb class-path prints APACHE_CLASSPATH, then the release in VIVARIUM_APACHE or from .ci/packages.
 set -u
 name=apache
 . "$(dirname "$0")/side.sh"

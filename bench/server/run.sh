@@ -9,11 +9,11 @@ against=() options=() own_name=
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help)
-      echo "usage: npm run bench -- [--against apache|limit|none|CHECKOUT]... [options]"
+      echo "usage: npm run bench -- [--against apache|apache-default|limit|none|CHECKOUT]... [options]"
       echo "Runs W2, W3 and W4 unless -w names other workloads. docs/internals/benchmarks.md describes them."
       ./compare.sh 2>&1 | tail -n +4
       exit 0 ;;
-    --against) [ $# -ge 2 ] || die "--against needs apache, limit, none or the path of a built checkout"; against+=("$2"); shift ;;
+    --against) [ $# -ge 2 ] || die "--against needs apache, apache-default, limit, none or the path of a built checkout"; against+=("$2"); shift ;;
     -d | -o | -m) [ $# -ge 2 ] || die "$1 needs a path"; options+=("$1" "$(from_caller "$2")"); shift ;;
     -b) [ $# -ge 2 ] || die "-b needs a name"; own_name=$2; shift ;;
     *) options+=("$1") ;;
@@ -31,10 +31,10 @@ for other in "${against[@]:-apache}"; do
     limit)
       [[ " ${options[*]} " != *" -t "* ]] || die "--against limit does not support -t"
       add_side "env BENCH_NULL_LOG=1 ./null-side.sh" limit ;;
-    apache)
+    apache | apache-default)
       ./apache-ensemble.sh class-path > /dev/null ||
         die "Apache ZooKeeper is not installed. To measure this server alone: npm run bench -- --against none"
-      add_side ./apache-ensemble.sh Apache ;;
+      if [ "$other" = apache ]; then add_side ./apache-tuned.sh "Apache, tuned"; else add_side ./apache-ensemble.sh "Apache, default"; fi ;;
     *)
       # compare.sh splits a command at spaces, so the path goes in a variable, which env -S expands.
       variable=BENCH_CHECKOUT_${#sides[@]}
