@@ -3,9 +3,9 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { keptSets } from "../../core/storage/disk/kept-files.ts";
-import { eventually, leaderFirst, Site } from "../net/site.ts";
-import { runNode, runVivarium } from "../support/launch.ts";
-import { linesOf, metricOf, Release, startAll } from "./release.ts";
+import { eventually, leaderFirst, type Site } from "../net/site.ts";
+import { runVivarium } from "../support/launch.ts";
+import { metricOf, Release, startAll } from "./release.ts";
 import { sample } from "../support/size.ts";
 
 const release = new Release("0.10.0");
@@ -78,16 +78,6 @@ test("a backup saved by 0.10.0 can still be restored", async () => {
 
 test("an export of 0.10.0 is imported with its data, ACLs, modes, counters and versions", () =>
   release.expectImports("export.jsonl"));
-
-test("a program for startActor of 0.10.0 still runs, with every option", () => {
-  const { stdout, stderr } = runNode([release.path("actor.mjs")], { cwd: new Site().root });
-  const bound = ["client", "quorum", "election", "admin"];
-  expect(stderr).toBe("");
-  expect(linesOf(stdout)).toMatchObject([
-    { message: "start 1", bound, ended: { code: 0, reason: "asked to stop" } },
-    { message: "start 2", bound, ended: { code: 1, reason: "killed" } },
-  ]);
-});
 
 test("a chaos schedule of 0.10.0 is read with every field", () => {
   release.expectScheduleReads();

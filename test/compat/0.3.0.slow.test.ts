@@ -9,8 +9,7 @@ import { DiskRunner } from "../../core/storage/disk/disk-runner.ts";
 import { Lineage } from "../../core/storage/member/lineage-file.ts";
 import { ADMIN, certificate, eventually, leaderFirst, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
-import { runNode, runVivarium } from "../support/launch.ts";
-import { changedFields, fieldsOf } from "./fields.ts";
+import { runVivarium } from "../support/launch.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 import { fullTest } from "../support/size.ts";
 
@@ -185,17 +184,6 @@ fullTest.each([
   ],
 ])("the saved run %s of 0.3.0 still fails the same way", (file, program, seed, violation) => {
   expect(release.replayRun(file, program)).toMatchObject({ seed, violation });
-});
-
-test("simulate and world.process accept every option of 0.3.0, and the Summary keeps its fields", () => {
-  const { stdout, stderr, status } = runNode([release.path("options.mjs")], { cwd: new Site().root });
-  expect(status, stderr).toBe(0);
-  const { seen, summaries } = JSON.parse(stdout.trim().split("\n").at(-1)!);
-  expect(seen).toEqual({ servers: 5, backup: "standalone", run: 2, env: "worker", args: ["--fast"] });
-  // An unknown option of a process gives only a warning.
-  expect(stderr).not.toMatch(/\b(ignores|unknown) .*option/i);
-  const current = { Summary: fieldsOf(Object.values(summaries)) };
-  expect(changedFields(release.read("summary-fields.json"), current)).toEqual([]);
 });
 
 fullTest.each(["scenario.json", "procedure.json"])(

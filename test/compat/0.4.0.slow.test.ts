@@ -6,7 +6,6 @@ import { finishRewrite } from "../../core/storage/rewrite/history-rewrite.ts";
 import { parseLineage } from "../../core/storage/member/lineage-file.ts";
 import { eventually, leaderFirst, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
-import { runNode } from "../support/launch.ts";
 import { SimStorage } from "../support/sim-storage.ts";
 import { configWith } from "../support/storage-history.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
@@ -65,12 +64,6 @@ fullTest.each([
   ["saved-example.json", "example.mjs", 2, { what: "2 nodes for /second-" }],
 ])("the saved run %s of 0.4.0 still fails the same way", (file, program, seed, violation) => {
   expect(release.replayRun(file, program)).toMatchObject({ seed, violation });
-});
-
-test("forAll accepts every parameter of fast-check that it took in 0.4.0", () => {
-  const { stdout, stderr, status } = runNode([release.path("options.mjs")], { cwd: new Site().root });
-  expect(status, stderr).toBe(0);
-  expect(JSON.parse(stdout.trim().split("\n").at(-1)!)).toEqual({ first: [100, "example"], runs: [3, 2] });
 });
 
 fullTest("a scenario of 0.4.0 with late events and a library client's options keeps every field, and replays", () => {

@@ -5,7 +5,6 @@ import { Lineage } from "../../core/storage/member/lineage-file.ts";
 import { ADMIN, eventually, shell, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { runVivarium } from "../support/launch.ts";
-import { fieldsOf } from "./fields.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 import { fullTest, sample } from "../support/size.ts";
 
@@ -86,11 +85,6 @@ test.each(sample(["export.jsonl", "live-export.jsonl"]))(
     expect(nodesOf(stdout), output).toEqual(nodesOf(release.read(file)));
   },
 );
-
-test("an export of the data of 0.5.0 has every field that 0.5.0 wrote", () => {
-  const { stdout } = runVivarium(["data", "export", release.fill("standalone").file, "/app"]);
-  expect(fieldsOf(linesOf(stdout))).toMatchObject(fieldsOf(linesOf(release.read("export.jsonl"))));
-});
 
 fullTest("a saved run of 0.5.0 still fails the same way", () => {
   expect(release.replayRun("saved-run.json", "../0.1.0/lock.mjs")).toMatchObject({

@@ -1,28 +1,23 @@
-/** A program that reads a release's JSON keeps working: fields may be added, and the others keep their types. */
-import fs from "node:fs";
+/** A program that reads the last release's JSON keeps working: fields may be added, and the others keep their types. */
 import { expect, test } from "vitest";
 import { COMMAND } from "../support/project.ts";
 import { changedFields } from "./fields.ts";
 import { jsonFieldsOf } from "./json-output.ts";
-import { Release, RELEASES } from "./release.ts";
-import type { Surface } from "./surface.ts";
+import type { Names } from "./names.ts";
+import { LAST_RELEASE, Release } from "./release.ts";
 
-const FILE = "json-fields.json";
-const releases = RELEASES.map((name) => new Release(name)).filter((release) => fs.existsSync(release.path(FILE)));
+const release = new Release(LAST_RELEASE.version);
+const FIELDS = release.read("json-fields.json");
 
-test("every released field of an AdminServer reply or of --json output still exists, with its type", async () => {
-  expect(releases).not.toEqual([]);
-  const current = await jsonFieldsOf(COMMAND);
-  expect(releases.flatMap((release) => changedFields(release.read(FILE), current))).toEqual([]);
+test("every field of the last release's AdminServer replies and --json output still exists, with its type", async () => {
+  expect(changedFields(FIELDS, await jsonFieldsOf(COMMAND))).toEqual([]);
 });
 
-test("a release's JSON fields cover each of its commands that has --json", () => {
-  for (const release of releases) {
-    const surface: Surface = JSON.parse(release.read("surface.json"));
-    const groups: { places: string[] }[] = JSON.parse(release.read(FILE));
-    const pinned = groups.flatMap(({ places }) => places.map((place) => place.split(",")[0]));
-    expect(pinned).toEqual(
-      expect.arrayContaining(Object.keys(surface).filter((at) => surface[at]!.includes("--json"))),
-    );
-  }
+test("the last release's JSON fields cover each of its commands that has --json", () => {
+  const names: Names = JSON.parse(release.read("names.json"));
+  const groups: { places: string[] }[] = JSON.parse(FIELDS);
+  const pinned = groups.flatMap(({ places }) => places.map((place) => place.split(",")[0]));
+  const commands = Object.keys(names).filter((place) => names[place]!.includes("--json"));
+  expect(commands).toContain("$ vivarium doctor");
+  expect(pinned).toEqual(expect.arrayContaining(commands));
 });

@@ -10,6 +10,9 @@ import { ADMIN, leaderFirst, shell, Site, threeSites } from "../net/site.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
 import { MemoryDisk } from "../support/memory-disk.ts";
 
+/** The release whose documented names and JSON fields are promised, and with which an ensemble may be mixed. */
+export const LAST_RELEASE = { version: "0.11.0", commit: "ca0b44e6" };
+
 /** The folders in fixtures. A file manager may have left files of its own beside them. */
 export const RELEASES: readonly string[] = fs
   .readdirSync(path.join(import.meta.dirname, "fixtures"))

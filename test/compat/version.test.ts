@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { ROOT } from "../support/project.ts";
-import { RELEASES } from "./release.ts";
+import { LAST_RELEASE, RELEASES } from "./release.ts";
 
 const FIXTURES = path.join(import.meta.dirname, "fixtures");
 const read = (...parts: string[]) => fs.readFileSync(path.join(...parts), "utf8");
@@ -23,9 +23,13 @@ test("the folder of a release is named by its version, and by its date if an ear
 });
 
 test("the package's version is not that of a pinned release", () => {
-  const released = RELEASES.map(versionOf);
-  expect(released).toEqual(
-    expect.arrayContaining(["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"]),
+  expect(RELEASES.map(versionOf)).not.toContain(version);
+});
+
+test("every release up to the last one has its folder", () => {
+  const minors = [...new Set(RELEASES.map((release) => Number(versionOf(release).split(".")[1])))].sort(
+    (a, b) => a - b,
   );
-  expect(released).not.toContain(version);
+  expect(minors.map((minor) => `0.${minor}.0`).at(-1)).toBe(LAST_RELEASE.version);
+  expect(minors).toEqual(minors.map((_, i) => i + 1));
 });

@@ -1,8 +1,7 @@
-/** What programs can rely on in a built package: exports, class members, commands, flags and names given as values. */
+/** The names of the built package: exports and their members, commands, flags, variables and names given as values. */
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { COMMAND_NAMES } from "../../cli/shell/session.ts";
 import { CALL_OPTIONS, CLIENT_OPTIONS } from "../../core/client/options.ts";
@@ -17,61 +16,73 @@ import { STATUS_COMMAND } from "../../net/http/status-page.ts";
 import { TOP_COMMAND } from "../../net/http/top-command.ts";
 import { ExitCode } from "../../net/system/start-error.ts";
 import { CATEGORIES } from "../../real/chaos/faults.ts";
-import { findScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
-import { FORMER_NAMES } from "../../scenarios/former-names.ts";
+import { SCENARIOS } from "../../scenarios/catalogue.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { INVARIANTS } from "../../sim/base/invariants.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../sim/scenario/settings.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { MODES } from "../../torture/modes.ts";
-import { VARIABLES } from "./variables.ts";
+import { documentedExports, shownCode, shownWords } from "../docs/shown-names.ts";
+import { type Declaration, entryPoints } from "../support/declarations.ts";
+import { COMMAND, ROOT } from "../support/project.ts";
 
-/** Names by where they are found, such as `vivarium/sim` or `vivarium replay`. */
-export type Surface = Record<string, string[]>;
+/** Names by where they are found, such as `vivarium/sim`, `vivarium/sim Report` or `$ vivarium replay`. */
+export type Names = Record<string, string[]>;
 
 const run = promisify(execFile);
 
-export async function surfaceOf(root: string): Promise<Surface> {
-  const manifest = JSON.parse(readFileSync(path.join(root, "package.json"), "utf8"));
-  const surface: Surface = { "npm run": Object.keys(manifest.scripts), environment: variables(root) };
-  const entries = Object.entries<string | { default: string }>(manifest.exports)
-    .filter(([name]) => name !== "./package.json")
-    .map(([name, target]) => [`vivarium${name.slice(1)}`, typeof target === "string" ? target : target.default]);
-  for (const [name, file] of entries) surface[`${name} (declared)`] = declaredNames(path.join(root, file!));
-  // In a process of its own: the testing kit replaces globals when it is loaded.
-  const lister = readFileSync(fileURLToPath(new URL("list-exports.mjs", import.meta.url)), "utf8");
-  const names = entries.map(([name]) => name!);
-  const listed = await run(process.execPath, ["--input-type=module", "-e", lister, ...names], { cwd: root });
-  return { ...surface, ...JSON.parse(listed.stdout), ...(await commands(path.join(root, manifest.bin.vivarium), [])) };
+/** Every name, whether or not the manual shows it. */
+export async function allNames(): Promise<Names> {
+  return { ...exportsAndMembers(), ...scriptsAndVariables(), ...(await commands(COMMAND, [])), ...vocabulary() };
 }
 
-/** Types and values that the declaration file of a module exports. */
-function declaredNames(module: string): string[] {
-  const text = readFileSync(module.replace(/\.[jt]s$/, ".d.ts"), "utf8");
-  const all = (pattern: RegExp) => [...text.matchAll(pattern)].map((match) => match[1]!);
-  return [
-    ...all(/^export (?:type )?\{([^}]*)\}/gm).flatMap((list) => list.match(/\w+(?=\s*(?:,|$))/g) ?? []),
-    ...all(/^export (?:declare )?(?:abstract )?(?:const|function|class|interface|type|\* as) (\w+)/gm),
-    ...all(/^export \* from "(.*)"/gm).flatMap((file) => declaredNames(path.join(path.dirname(module), file))),
-  ];
+/** What a release promises. `--help` shows every flag, and the reference has a table of each vocabulary. */
+export async function documentedNames(): Promise<Names> {
+  const [names, code, words] = [await allNames(), shownCode(), shownWords()];
+  const documented: Names = {
+    "npm run": names["npm run"].filter(
+      (script) => code.includes(`npm run ${script}`) || code.includes(`npm ${script}`),
+    ),
+    environment: names["environment"].filter((name) => code.includes(name)),
+  };
+  for (const [entry, exports] of documentedExports()) {
+    documented[entry] = exports;
+    for (const name of exports) {
+      const members = names[`${entry} ${name}`]?.filter((member) => words.has(member)) ?? [];
+      if (members.length > 0) documented[`${entry} ${name}`] = members;
+    }
+  }
+  return { ...documented, ...(await commands(COMMAND, [])), ...vocabulary() };
 }
 
-/** The names in capitals that the files of a folder contain. */
-export function capitalNames(folder: string, extension: string): Set<string> {
-  return new Set(
-    readdirSync(folder, { recursive: true, encoding: "utf8" })
-      .filter((file) => file.endsWith(extension) && !/^(internals|test|api)\b/.test(file))
-      .flatMap((file) => readFileSync(path.join(folder, file), "utf8").match(/\b[A-Z][A-Z\d_]+/g) ?? []),
-  );
+/** The members of an export that several entry points have are listed once, under the last of them. */
+function exportsAndMembers(): Names {
+  const names: Names = {};
+  const places = new Map<Declaration | undefined, string>();
+  for (const [entry, exports] of entryPoints()) {
+    names[entry] = [...exports.keys()];
+    for (const [name, declaration] of exports) places.set(declaration, `${entry} ${name}`);
+  }
+  for (const [declaration, place] of places) names[place] = declaration?.members ?? [];
+  return names;
 }
 
-/** The listed environment variables that the built code names. */
-function variables(root: string): string[] {
-  const built = capitalNames(path.join(root, "dist"), ".js");
-  return VARIABLES.filter((name) => built.has(name));
+/** A variable's name that ends in `_` is a prefix. */
+function scriptsAndVariables(): Names {
+  const read = (...parts: string[]) => readFileSync(path.join(ROOT, ...parts), "utf8");
+  const variables = readdirSync(path.join(ROOT, "dist"), { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".js") && !/^(test|api)\b/.test(file))
+    .flatMap((file) => read("dist", file).match(VARIABLE) ?? []);
+  return {
+    "npm run": Object.keys(JSON.parse(read("package.json")).scripts),
+    environment: [...new Set(variables)].sort(),
+  };
 }
 
-async function commands(program: string, words: string[]): Promise<Surface> {
+const VARIABLE =
+  /\b((VIVARIUM|ZOOKEEPER|ZOO|ZK)_[A-Z\d_]+|[A-Z_]*JVMFLAGS|KAFKA_OPTS|KRB5_CONFIG|ALLOW_ANONYMOUS_LOGIN)\b/g;
+
+async function commands(program: string, words: string[]): Promise<Names> {
   const { stdout } = await run(process.execPath, [program, ...words, "--help"]);
   const flags = [...stdout.matchAll(/^ {2}(--?[\w-]+)(?:, (--[\w-]+))?/gm)].flatMap((match) => match.slice(1));
   // The program's own help has a heading for each group of commands.
@@ -82,14 +93,14 @@ async function commands(program: string, words: string[]): Promise<Surface> {
 }
 
 /** Names and numbers that users write into files, programs, command lines and dashboards. */
-export function vocabulary(): Surface {
+function vocabulary(): Names {
   const routes = [...COMMANDS, STATUS_COMMAND, TOP_COMMAND, ...backupCommands(ADMIN_DEFAULTS)];
   return {
     "zoo.cfg": CONFIG_KEYS.map(({ key }) => key),
     faults: FAULT_KINDS.map(({ kind }) => kind),
     invariants: INVARIANTS.map(({ id }) => id),
     mutants: [...MUTANT_NAMES],
-    scenarios: [...SCENARIOS.map(({ scenario }) => scenario.name), ...FORMER_NAMES.keys()].filter(findScenario),
+    scenarios: SCENARIOS.map(({ scenario }) => scenario.name),
     shell: [...COMMAND_NAMES],
     steps: Array.from(STEP_SCHEMAS, ([op]) => op),
     "chaos faults": [...CATEGORIES],
