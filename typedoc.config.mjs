@@ -1,6 +1,6 @@
 /** `npm run docs:api`: the API reference, built from the published declarations. An undocumented export is an error. */
 import { readFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { resolve } from "node:path";
 
 const { exports } = JSON.parse(readFileSync("package.json", "utf8"));
 const SUBPATHS = "connect client recipes testing testing/fast-check torture sim check scenarios".split(" ");
@@ -19,30 +19,9 @@ function isExempt(one) {
   return one.parent.name === "__type" || (one.flags.isReadonly && one.type?.type === "literal");
 }
 
-/** The names that a declaration file exports with a tag on the specifier, which TypeDoc does not read. */
-function deprecatedExports(file) {
-  const text = readFileSync(file, "utf8");
-  const own = text.matchAll(/@deprecated[^/]*\/\s*(?:\w+ as )?(\w+)\s*[,}]/g);
-  const starred = text.matchAll(/^export \* from "(.*)\.[jt]s"/gm);
-  return [
-    ...Array.from(own, ([, name]) => name),
-    ...Array.from(starred, ([, name]) => join(dirname(file), `${name}.d.ts`)).flatMap(deprecatedExports),
-  ];
-}
-
 const fileOf = ({ name }) => [`./dist/${name}.d.ts`, `./dist/${name}/index.d.ts`].find((file) => NAMES.has(file));
 
-function removeDeprecated(project) {
-  const tagged = Object.values(project.reflections).filter((one) => one.comment?.getTag("@deprecated"));
-  const exported = project.children.flatMap((module) => {
-    const names = deprecatedExports(fileOf(module));
-    return module.children.filter(({ name }) => names.includes(name));
-  });
-  for (const one of [...tagged, ...exported]) project.removeReflection(one.isSignature() ? one.parent : one);
-}
-
 function vivarium(app) {
-  app.converter.on("resolveBegin", ({ project }) => removeDeprecated(project));
   app.converter.on("resolveEnd", ({ project }) => {
     for (const module of project.children) module.name = NAMES.get(fileOf(module));
     const exempt = Object.values(project.reflections).filter(isExempt);

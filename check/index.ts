@@ -35,14 +35,7 @@ export { queue } from "./models/queue.ts";
 export type { QueueInput, QueueOutput } from "./models/queue.ts";
 export { register } from "./models/register.ts";
 export type { RegisterInput, RegisterOutput } from "./models/register.ts";
-export { findInvalidOperation, guessModel, MODELS } from "./models/table.ts";
-export type { AnyModel } from "./models/table.ts";
 export { zookeeper } from "./models/zookeeper.ts";
 export type { NodeWrite, ZooKeeperInput, ZooKeeperOutput } from "./models/zookeeper-operations.ts";
 export type { Value } from "./values.ts";
 export type { Linearizable, Undecided, Verdict, Violation } from "./verdict.ts";
-
-// Names of earlier releases.
-export {
-  /** @deprecated Use `findInvalidOperation`. */ findInvalidOperation as findComplaint,
-} from "./models/table.ts";

@@ -2,14 +2,13 @@
 import { readFileSync } from "node:fs";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
-import type { AnyModel, Recorded, Value, Verdict } from "../check/index.ts";
+import type { AnyModel } from "../check/models/table.ts";
+import type { Recorded, Value, Verdict } from "../check/index.ts";
+import { findInvalidOperation, guessModel, MODELS } from "../check/models/table.ts";
 import {
-  findInvalidOperation,
   findOrder,
   FormatError,
-  guessModel,
   HistoryError,
-  MODELS,
   readHistory,
   verifyOrder,
   withInitial,

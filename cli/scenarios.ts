@@ -4,7 +4,8 @@
  * that it detects.
  */
 import type { Command } from "commander";
-import { SCENARIOS, findScenario, THEMES } from "../scenarios/catalogue.ts";
+import { SCENARIOS, findScenario } from "../scenarios/catalogue.ts";
+import { THEMES } from "../scenarios/themes.ts";
 import type { NamedScenario } from "../scenarios/catalogue.ts";
 import { writeScenario } from "../sim/scenario/file.ts";
 import { wrap } from "../sim/base/text.ts";
@@ -73,9 +74,9 @@ function describe({ scenario, historic, mutant }: NamedScenario): object {
 function formatCatalogue(columns: number): string {
   const names = SCENARIOS.map(({ scenario }) => scenario.name.length);
   const width = Math.max(...names);
-  const lines = THEMES.flatMap(({ title, stories }) => [
+  const lines = THEMES.flatMap(({ title, scenarios }) => [
     title,
-    ...stories.flatMap((entry) => formatEntry(entry, width, columns)),
+    ...scenarios.flatMap((entry) => formatEntry(entry, width, columns)),
     "",
   ]);
   return [...lines, '"vivarium replay NAME" runs one of them.'].join("\n");

@@ -43,5 +43,4 @@ export type {
 export type { EnsembleConfig } from "./config.ts";
 export { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "./config.ts";
 export { InvariantViolation } from "./invariant.ts";
-export { Peer } from "./server/exported/peer.ts";
-export { StandaloneServer } from "./server/exported/standalone.ts";
+export { Peer, StandaloneServer } from "./hosted-servers.ts";

@@ -574,13 +574,3 @@ function flagsOf(mutants: Mutants): Bugs {
 }
 
 export const NO_BUGS: Bugs = flagsOf(new Set());
-
-/** The form that `server.state` had in earlier releases. Core does not read it. */
-export interface BugsByName {
-  /** @deprecated Internal. */
-  readonly mutants: Mutants;
-}
-
-export function bugsByName(bugs: Bugs): BugsByName {
-  return { mutants: new Set(MUTANT_NAMES.filter((_, i) => bugs[FLAGS[i] as keyof Bugs])) };
-}

@@ -47,9 +47,3 @@ export type { SharedValueOptions } from "./values/shared-value.ts";
 export { TreeCache } from "./caches/tree-cache.ts";
 export type { TreeCacheOptions } from "./caches/tree-cache.ts";
 export type { KeepAliveOptions } from "./sessions/keep-alive.ts";
-
-// Names of earlier releases.
-export type { /** @deprecated Use `QueuedLock`. */ QueuedLock as LineLock } from "./locks/queued-lock.ts";
-export type {
-  /** @deprecated Use `KeepAliveOptions`. */ KeepAliveOptions as UpkeepOptions,
-} from "./sessions/keep-alive.ts";

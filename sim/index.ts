@@ -20,23 +20,17 @@ import { installNodeTripwires } from "./world/kernel/node-tripwires.ts";
 installNodeTripwires();
 
 export { drawScenario, formatFault, runScenario, scenario, shrink, timelineOf } from "./api/functions.ts";
-export { STEADY_CLOCK, WALL_ORIGIN } from "./world/host/clock.ts";
 export type { ClockProfile } from "./world/host/clock.ts";
-export { PacketLog } from "./wire/packet-log.ts";
-export type { Port } from "./wire/packet-log.ts";
 export { findDivergence, formatDivergence } from "./replay/determinism.ts";
 export type { Divergence } from "./replay/determinism.ts";
-export { FAST_DISK } from "./world/disk/disk.ts";
 export type { DiskProfile } from "./world/disk/disk.ts";
 export type { DiskVerb } from "./world/disk/faults.ts";
 export type { Survival } from "./world/disk/file-image.ts";
-export { clientAddressOf, Ensemble } from "./ensemble/ensemble.ts";
-export { nameOf } from "./base/names.ts";
+export { Ensemble } from "./ensemble/ensemble.ts";
 export type { EnsembleOptions } from "./ensemble/ensemble.ts";
 export type { Micros } from "./base/time.ts";
 export type { FactListener, Observer } from "./faults/fact-listener.ts";
 export type { FactName } from "./faults/when.ts";
-export { FAULT_KINDS } from "./faults/table.ts";
 export type { Fault, ScheduledFault } from "./faults/table.ts";
 export type { FaultInput, ScheduledFaultInput } from "./faults/input.ts";
 export type { When } from "./faults/when.ts";
@@ -66,11 +60,3 @@ export type { Timeline, TimelineOptions } from "./timeline/timeline.ts";
 export type { Recording, Trace, Traced } from "./world/kernel/trace.ts";
 export { TripwireError } from "./world/kernel/tripwires.ts";
 export type { Act, Step } from "./workload/steps.ts";
-
-// Names of earlier releases.
-export { /** @deprecated Use `timelineOf`. */ timelineOf as storyOf } from "./api/functions.ts";
-export { /** @deprecated Use `formatTimeline`. */ formatTimeline as formatStory } from "./timeline/timeline.ts";
-export { /** @deprecated Use `formatFault`. */ formatFault as tellFault } from "./api/functions.ts";
-export { /** @deprecated Use `PacketLog`. */ PacketLog as Conversation } from "./wire/packet-log.ts";
-export type { /** @deprecated Use `Timeline`. */ Timeline as Story } from "./timeline/timeline.ts";
-export type { /** @deprecated Use `TimelineOptions`. */ TimelineOptions as StoryOptions } from "./timeline/timeline.ts";

@@ -16,10 +16,3 @@ export type { Barrier, Cache, Closable, Counter, Held, Latch, Lock, Queue, Recip
 export { timelineOfSeed, torture } from "./torture.ts";
 export type { Failure, Seeds } from "./torture.ts";
 export { VIVARIUM } from "./vivarium-client.ts";
-
-// Names of earlier releases.
-export { /** @deprecated Use `timelineOfSeed`. */ timelineOfSeed as tell } from "./torture.ts";
-export type { /** @deprecated Use `SessionOptions`. */ SessionOptions as Asked } from "./session.ts";
-export type { /** @deprecated Use `Lock`. */ Lock as Locksmith } from "./recipes.ts";
-export type { /** @deprecated Use `ModeTest`. */ ModeTest as Scene } from "./mode.ts";
-export type { /** @deprecated Use `ModePlan`. */ ModePlan as ScenePlan } from "./mode.ts";

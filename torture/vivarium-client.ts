@@ -1,5 +1,5 @@
 import type { ClientState, ZooKeeper } from "../core/client/index.ts";
-import { isFinal } from "../core/client/index.ts";
+import { isFinal } from "../core/client/events.ts";
 import {
   Counter,
   DoubleBarrier,

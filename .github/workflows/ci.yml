@@ -33,7 +33,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The upgrade tests build earlier releases from the history.
+          # The upgrade tests build the last release from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
@@ -41,7 +41,7 @@ jobs:
           init-shell: none
       - uses: actions/cache@v4
         with:
-          # npm's downloads, the programs from conda-forge, and the builds of earlier releases.
+          # npm's downloads, the programs from conda-forge, and the build of the last release.
           path: |
             ~/.npm
             ~/.cache/vivarium

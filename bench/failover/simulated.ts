@@ -1,6 +1,6 @@
 /** The same failover in the simulator, with the same settings. It shows the protocol's share of the time. */
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
-import { PeerActor } from "../../core/server/peer/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 
 const RUNNING_FOR = 8000;
@@ -11,7 +11,7 @@ export function simulatedFailover(seed: number): number {
   const ensemble = new Ensemble({
     seed,
     servers: 3,
-    boot: (config, bootSeed) => new PeerActor(config, bootSeed),
+    boot: (config, bootSeed) => new Peer(config, bootSeed),
     config: { tickTime: 2000, minSessionTimeout: 4000, maxSessionTimeout: 40_000 },
     ensemble: {
       electionConnectTimeout: DEFAULT_ENSEMBLE_CONFIG.electionConnectTimeout,

@@ -2,7 +2,7 @@
 import type { Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { invariant } from "../../core/invariant.ts";
-import { PeerActor } from "../../core/server/peer/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import { StepChecker } from "../../sim/checkers/steps/step-checker.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/ensemble/electorate.ts";
@@ -67,7 +67,7 @@ export function failOver(times: Times): Run {
 }
 
 function begin(seed: number, checked: boolean, { config, session }: Times, pace: Pace) {
-  const ensemble = new Ensemble({ seed, servers: SERVERS, config, boot: (own, chance) => new PeerActor(own, chance) });
+  const ensemble = new Ensemble({ seed, servers: SERVERS, config, boot: (own, chance) => new Peer(own, chance) });
   if (checked) attachCheckers(ensemble, seed);
   ensemble.start();
   const client = new SteadyClient(ensemble.clientAddresses, seed, session, pace);

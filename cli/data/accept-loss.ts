@@ -101,7 +101,7 @@ async function sayUnheard(config: ServeConfig, signal: AbortSignal): Promise<voi
 
 function refusalIn(answer: string | undefined, copy: CopyName | undefined): string | undefined {
   if (answer === undefined) return "no running member with this directory waits for lost data";
-  if (answer === "") return copy && "the member runs a release before 0.3.0, which takes neither --copy nor --empty";
+  if (answer === "") return copy && "the request was removed without an answer";
   return answer === LOSS_TAKEN ? undefined : `the member refuses, because ${answer.slice(LOSS_REFUSED.length)}`;
 }
 
@@ -119,10 +119,7 @@ function describeOutcome(answer: string, copy: CopyName | undefined): string {
   if (answer === OUTCOME_DONE)
     return `The member serves, and its ensemble ${copy !== undefined && isEmptyCopy(copy) ? "has started empty" : `continues from ${from}`}.`;
   const prefix = [OUTCOME_PENDING, OUTCOME_OTHER].find((one) => answer.startsWith(one));
-  const why =
-    prefix === undefined
-      ? "the member runs a release before 0.5.0, which does not report it"
-      : answer.slice(prefix.length);
+  const why = answer.slice(prefix?.length);
   return (
     `${prefix === OUTCOME_OTHER ? "The request has not taken effect" : "The outcome is not known yet"}: ${why}. ` +
     'Run "vivarium status" on every member. If one still waits after a minute, follow the reason that it prints.'

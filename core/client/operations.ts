@@ -183,7 +183,7 @@ export function checkCreate(plain: number, path: string, data: Data, options: Cr
 }
 
 /** @internal */
-export function writeCheckedCreate(w: Writer, root: Chroot, create: CheckedCreate): void {
+function writeCheckedCreate(w: Writer, root: Chroot, create: CheckedCreate): void {
   const request = { ...create, path: root.toServer(create.path, create.sequential) };
   if (create.type === OpCode.createTTL) writeCreateTtlRequest(w, request);
   else writeCreateRequest(w, request);

@@ -4,7 +4,7 @@ import type { ServerConfig } from "../config.ts";
 import type { AuthProviders } from "../auth/providers.ts";
 import type { Reader } from "../jute/reader.ts";
 import type { Limits } from "../limits.ts";
-import type { Bugs, BugsByName } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import type { Txn } from "../protocol/txns.ts";
 import type { SessionTracker } from "../session/tracker.ts";
 import type { DataTree } from "../tree/data-tree.ts";
@@ -13,7 +13,7 @@ import type { PrepareStage } from "./prepare.ts";
 import type { Request } from "./request.ts";
 import type { ServerStats } from "./stats.ts";
 
-export interface ServerState extends BugsByName {
+export interface ServerState {
   readonly config: ServerConfig;
   readonly limits: Limits;
   readonly tree: DataTree;

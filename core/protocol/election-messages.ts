@@ -74,7 +74,7 @@ export interface Notification {
   readonly peerEpoch: number;
   /** The sender's active configuration, unparsed. Undefined in the old formats. */
   readonly config: string | undefined;
-  /** Absent from the messages of Apache's servers and earlier releases. */
+  /** Absent from the messages of Apache's servers. */
   readonly report?: MemberReport;
 }
 
@@ -84,8 +84,7 @@ export interface MemberReport {
   readonly currentEpoch: number;
   /** The voters that the sender knows to have had data. If one of them is now empty, it has lost its disk. */
   readonly joined: readonly number[];
-  /** Absent from the reports of Vivarium 0.1.0 of 2026-12-26. */
-  readonly standing?: Standing;
+  readonly standing: Standing;
 }
 
 /** The state of the sender's own data. Its vote may describe another server's. */
@@ -101,9 +100,8 @@ export interface Standing {
   readonly acceptsLossAfter: Zxid;
   /** A random id that the leader of its epoch chose, to tell histories apart. 0 if it does not serve, or has no txn. */
   readonly servedSpanId: number;
-  /** Absent from the reports of 0.2.0. */
-  readonly ensemble?: EnsembleReport;
-  /** Its marks show that it had logs, and it finds none. Sent from 0.9.0 on. */
+  readonly ensemble: EnsembleReport;
+  /** Its marks show that it had logs, and it finds none. */
   readonly missingLogs?: MissingLogs | undefined;
 }
 
@@ -124,7 +122,7 @@ export interface EnsembleReport {
   readonly hasData: boolean;
   /** The id of the ensemble that {@link Standing.acceptsLossAfter} is a zxid of. */
   readonly acceptedId: number;
-  /** See `Origin.isFork`. Absent from the reports of 0.3.0. */
+  /** See `Origin.isFork`. */
   readonly isFork?: boolean;
 }
 
@@ -145,59 +143,72 @@ export function writeWithReport(w: Writer, message: Uint8Array, report: MemberRe
   w.int(report.currentEpoch);
   w.int(report.joined.length);
   for (const id of report.joined) w.long(id);
-  if (report.standing !== undefined) {
-    const { lacksHistory, isGivenUp, recoversUnattended, lastZxid, acceptsLossAfter, servedSpanId } = report.standing;
-    for (const flag of [lacksHistory, isGivenUp, recoversUnattended]) w.boolean(flag);
-    w.long(lastZxid);
-    w.long(acceptsLossAfter);
-    w.int(servedSpanId);
-  }
-  if (report.standing?.ensemble !== undefined) {
-    const { id, acceptedId, since, beganEmpty, hasData, spanIds, isFork } = report.standing.ensemble;
-    for (const each of [id, acceptedId]) w.int(each);
-    w.long(since);
-    for (const flag of [beganEmpty, hasData]) w.boolean(flag);
-    for (const each of [spanIds.length, ...spanIds]) w.int(each);
-    const { missingLogs } = report.standing;
-    if (isFork === true || missingLogs !== undefined) w.boolean(isFork === true);
-    if (missingLogs !== undefined) {
-      w.long(missingLogs.reached);
-      w.boolean(missingLogs.areAwaited);
-    }
+  const { lacksHistory, isGivenUp, recoversUnattended, lastZxid, acceptsLossAfter, servedSpanId } = report.standing;
+  for (const flag of [lacksHistory, isGivenUp, recoversUnattended]) w.boolean(flag);
+  w.long(lastZxid);
+  w.long(acceptsLossAfter);
+  w.int(servedSpanId);
+  const { id, acceptedId, since, beganEmpty, hasData, spanIds, isFork } = report.standing.ensemble;
+  for (const each of [id, acceptedId]) w.int(each);
+  w.long(since);
+  for (const flag of [beganEmpty, hasData]) w.boolean(flag);
+  for (const each of [spanIds.length, ...spanIds]) w.int(each);
+  const { missingLogs } = report.standing;
+  if (isFork === true || missingLogs !== undefined) w.boolean(isFork === true);
+  if (missingLogs !== undefined) {
+    w.long(missingLogs.reached);
+    w.boolean(missingLogs.areAwaited);
   }
   w.patchInt(start, w.length - start - 4);
 }
 
+/** Undefined if there is no report, or it is incomplete or invalid. The sender then counts as an Apache server. */
 function readReport(r: Reader): MemberReport | undefined {
   if (r.remaining < REPORT_BYTES_MIN || r.int() !== REPORT_MARK) return undefined;
   const [acceptedEpoch, currentEpoch, count] = [r.int(), r.int(), r.int()];
   if (acceptedEpoch < 0 || currentEpoch < 0 || count < 0 || count * 8 > r.remaining) return undefined;
-  // Objects are completed in place, because V8 makes a slow object of each spread here.
-  const report: Writable<MemberReport> = { acceptedEpoch, currentEpoch, joined: readEach(count, () => r.long()) };
-  if (r.remaining < STANDING_BYTES) return report;
-  const standing: Writable<Standing> = {
-    lacksHistory: r.boolean(),
-    isGivenUp: r.boolean(),
-    recoversUnattended: r.boolean(),
-    lastZxid: r.zxid(),
-    acceptsLossAfter: r.zxid(),
-    servedSpanId: r.int() >>> 0,
-  };
-  if (standing.lastZxid < 0 || !Number.isSafeInteger(standing.lastZxid)) return report;
-  report.standing = standing;
-  if (r.remaining < ENSEMBLE_BYTES) return report;
-  const [id, acceptedId, since] = [r.int() >>> 0, r.int() >>> 0, r.zxid()];
-  const [beganEmpty, hasData, spans] = [r.boolean(), r.boolean(), r.int()];
-  if (!(since >= 0 && since < 2 ** 52) || spans < 0 || spans > Math.min(SPAN_IDS_MAX, r.remaining / 4)) return report;
-  const ensemble = { id, acceptedId, since, beganEmpty, hasData, spanIds: readEach(spans, () => r.int() >>> 0) };
-  standing.ensemble = r.remaining > 0 && r.boolean() ? { ...ensemble, isFork: true } : ensemble;
-  if (r.remaining < MISSING_LOGS_BYTES) return report;
-  const missingLogs = { reached: r.zxid(), areAwaited: r.boolean() };
-  if (missingLogs.reached >= 0 && Number.isSafeInteger(missingLogs.reached)) standing.missingLogs = missingLogs;
-  return report;
+  const joined = readEach(count, () => r.long());
+  const standing = readStanding(r);
+  return standing && { acceptedEpoch, currentEpoch, joined, standing };
 }
 
-type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
+function readStanding(r: Reader): Standing | undefined {
+  if (r.remaining < STANDING_BYTES + ENSEMBLE_BYTES) return undefined;
+  const [lacksHistory, isGivenUp, recoversUnattended] = [r.boolean(), r.boolean(), r.boolean()];
+  const [lastZxid, acceptsLossAfter, servedSpanId] = [r.zxid(), r.zxid(), r.int() >>> 0];
+  const ensemble = readEnsemble(r);
+  if (!isZxid(lastZxid) || ensemble === undefined) return undefined;
+  const missingLogs = readMissingLogs(r);
+  return {
+    lacksHistory,
+    isGivenUp,
+    recoversUnattended,
+    lastZxid,
+    acceptsLossAfter,
+    servedSpanId,
+    ensemble,
+    missingLogs,
+  };
+}
+
+function readEnsemble(r: Reader): EnsembleReport | undefined {
+  const [id, acceptedId, since] = [r.int() >>> 0, r.int() >>> 0, r.zxid()];
+  const [beganEmpty, hasData, spans] = [r.boolean(), r.boolean(), r.int()];
+  if (!(since >= 0 && since < 2 ** 52) || spans < 0 || spans > Math.min(SPAN_IDS_MAX, r.remaining / 4))
+    return undefined;
+  const ensemble = { id, acceptedId, since, beganEmpty, hasData, spanIds: readEach(spans, () => r.int() >>> 0) };
+  return r.remaining > 0 && r.boolean() ? { ...ensemble, isFork: true } : ensemble;
+}
+
+function readMissingLogs(r: Reader): MissingLogs | undefined {
+  if (r.remaining < MISSING_LOGS_BYTES) return undefined;
+  const missingLogs = { reached: r.zxid(), areAwaited: r.boolean() };
+  return isZxid(missingLogs.reached) ? missingLogs : undefined;
+}
+
+function isZxid(value: number): boolean {
+  return value >= 0 && Number.isSafeInteger(value);
+}
 
 function readEach(count: number, read: () => number): number[] {
   const values: number[] = [];

@@ -18,7 +18,7 @@ export interface Member {
   readonly role: "participant" | "observer";
   /** Undefined if the client port is in the static file. */
   readonly clientAddress: Address | undefined;
-  /** The client port for TLS, after a second semicolon. Apache 3.9 and Vivarium 0.2.0 refuse such a line. */
+  /** The client port for TLS, after a second semicolon. Apache 3.9 refuses such a line. */
   readonly secureClientAddress?: Address;
 }
 

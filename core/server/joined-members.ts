@@ -38,7 +38,7 @@ export class JoinedMembers {
   readonly #view: QuorumView;
   readonly file: SmallFileWriter;
   readonly #ids = new Set<number>();
-  /** Members whose last election message had no {@link MemberReport}: Apache's servers, and earlier releases. */
+  /** Members whose last election message had no {@link MemberReport}: Apache's servers. */
   readonly #withoutReport = new Set<number>();
   /**
    * The set found in a data directory that was copied from an ensemble with other addresses. It is used only once there

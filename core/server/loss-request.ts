@@ -2,8 +2,8 @@
  * `vivarium data accept-loss` lets an ensemble continue after a quorum has lost data. It reaches a running server
  * through a file in dataDir, so it needs no port and no extra permission. The file holds the time of the request, so
  * that a leftover file cannot accept a later loss, and the copy that the operator names. The server removes the file.
- * Before that it writes an answer, unless it takes a request without a copy, as 0.2.0 does. The command then asks for
- * the outcome through the same two files. Releases before 0.5.0 refuse that question as malformed.
+ * Before that it writes an answer, unless it takes a request without a copy. The command then asks for the outcome
+ * through the same two files.
  */
 import type { FileName, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -62,7 +62,7 @@ export function outcomeRequest(wall: Millis): string {
   return `${wall} ${OUTCOME}`;
 }
 
-/** Asks which members were absent at the last request. 0.5.0 ignores the last word, and answers with the outcome. */
+/** Asks which members were absent at the last request. */
 export function unheardRequest(wall: Millis): string {
   return `${outcomeRequest(wall)} ${UNHEARD}`;
 }

@@ -25,7 +25,6 @@ import type { Database } from "./database.ts";
 import { Reaper } from "./reaper.ts";
 import type { ServerParts } from "./server-parts.ts";
 import { Snapshots } from "./snapshots.ts";
-import { bugsByName } from "../mutants.ts";
 import type { Audit } from "../verify.ts";
 
 const NO_BODY = new Reader(new Uint8Array(0));
@@ -49,7 +48,7 @@ export class RoleState {
       mayRead: (watcher, acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, (watcher as Origin).ids, config.skipAcl),
     };
     const watches = new WatchTable(check, bugs, config.maxWatchesPerConnection, watchBytesMax(config));
-    this.state = { config, limits, tree, sessions, watches, auth, stats, bugs, ...bugsByName(bugs) };
+    this.state = { config, limits, tree, sessions, watches, auth, stats, bugs };
     this.apply = new ApplyStage(this.state, undefined, replies);
     this.reads = new Reads(this.state, replies);
     this.snapshots = new Snapshots(this.state, parts.disk, now);

@@ -69,7 +69,7 @@ interface Serving {
   readonly space: DiskSpace;
 }
 
-export class StandaloneActor implements Actor, PortServer, LogSink {
+export class StandaloneServer implements Actor, PortServer, LogSink {
   readonly mode: ServerMode = "standalone";
   readonly #parts: ServerParts;
   readonly #prng: Prng;

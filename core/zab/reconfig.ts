@@ -57,7 +57,7 @@ export class LeaderReconfigGate implements ReconfigGate {
       zxid: request.zxid,
     });
     if (typeof next === "number") return next;
-    // Apache 3.9 and 0.2.0 would stop serving. Only an active configuration with that form shows that none is a member.
+    // Apache 3.9 would stop serving. Only an active configuration with that form shows that none is a member.
     if (next.listsTlsPort && !this.#view.current.listsTlsPort) {
       // Once, because the caller's permission is checked later.
       if (!this.#hasWarned) cx.facts.log("warn", FIRST_TLS_PORT, {});

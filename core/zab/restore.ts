@@ -60,7 +60,7 @@ export function whyUnusable({ tree }: Image, ownEpoch: number): string | undefin
 }
 
 export function cannotTakePart(id: number): string {
-  return `server ${id} runs Apache ZooKeeper or an earlier release, and cannot take part in a restore`;
+  return `server ${id} runs Apache ZooKeeper, and cannot take part in a restore`;
 }
 
 export class Restore {

@@ -66,7 +66,7 @@ export interface ConfigSource {
 }
 
 const TLS_PORTS_NOTE =
-  "with reconfigEnabled, every member must understand TLS ports in member lines; Apache 3.9 and Vivarium before 0.3.0 do not";
+  "with reconfigEnabled, every member must understand TLS ports in member lines; Apache 3.9 does not";
 
 /** Reads the member list, if any, and `myid`, and fills in the client port. Throws `StartError`. */
 export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir: string): Membership | undefined {

@@ -5,8 +5,8 @@
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import { cite } from "../../core/base/manual.ts";
-import { PeerActor } from "../../core/server/peer/peer.ts";
-import { StandaloneActor } from "../../core/server/standalone.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
+import { StandaloneServer } from "../../core/server/standalone.ts";
 import { StorageError } from "../../core/storage/disk/disk-runner.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
@@ -69,7 +69,7 @@ function recoverOnce(config: ServeConfig): DryRun {
     },
   };
   const server = startConfig(config);
-  const actor = config.ensemble === undefined ? new StandaloneActor(server, 0) : new PeerActor(server, 0);
+  const actor = config.ensemble === undefined ? new StandaloneServer(server, 0) : new Peer(server, 0);
   runReadOnly(config, actor, { facts, halt: (_code, reason) => fail(reason), isFinished: () => finished });
-  return { tree: (actor instanceof PeerActor ? actor.database : actor.state)?.tree, findings };
+  return { tree: (actor instanceof Peer ? actor.database : actor.state)?.tree, findings };
 }

@@ -6,9 +6,9 @@ import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { CertificateExpiry } from "../../core/config.ts";
 import type { Monitor } from "../../core/server/monitoring/monitor.ts";
-import type { PeerActor } from "../../core/server/peer/peer.ts";
+import type { Peer } from "../../core/server/peer/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
-import type { StandaloneActor } from "../../core/server/standalone.ts";
+import type { StandaloneServer } from "../../core/server/standalone.ts";
 import type { Image } from "../../core/storage/rewrite/restore-files.ts";
 import type { RestoreOutcome, RestoreRequest } from "../../core/zab/restore.ts";
 import { drawHashKey } from "../host/hash-key.ts";
@@ -43,7 +43,7 @@ export class Instance {
   /** Of the AdminServer and the metrics port, once they have loaded their stores. */
   readonly httpTls: Pick<TlsListener, "expiries">[] = [];
   readonly #ports: Ports;
-  #actor!: PeerActor | StandaloneActor;
+  #actor!: Peer | StandaloneServer;
   /** Resolves a pending restore when the server stops. */
   #onHalted: (() => void) | undefined;
 
@@ -101,12 +101,12 @@ export class Instance {
     // Each kind of server loads only its own code.
     const Server =
       server.ensemble === undefined
-        ? (await import("../../core/server/standalone.ts")).StandaloneActor
-        : (await import("../../core/server/peer/peer.ts")).PeerActor;
+        ? (await import("../../core/server/standalone.ts")).StandaloneServer
+        : (await import("../../core/server/peer/peer.ts")).Peer;
     drawHashKey();
     useNativeChecksums();
     const actor = (this.#actor = new Server({ ...server, description }, drawSeed()));
-    const authenticated = config.quorumAuth && new AuthenticatedPeer(actor as PeerActor, config.quorumAuth);
+    const authenticated = config.quorumAuth && new AuthenticatedPeer(actor as Peer, config.quorumAuth);
     let onRecovered = (): void => {};
     const recovered = new Promise<void>((resolve) => {
       onRecovered = () => {

@@ -3,7 +3,8 @@
  * proxy's thread is blocked while it waits for the answer.
  */
 import { parentPort, workerData } from "node:worker_threads";
-import { isFinal, isZooKeeperError } from "../../core/client/index.ts";
+import { isFinal } from "../../core/client/events.ts";
+import { isZooKeeperError } from "../../core/client/index.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { open } from "../../net/client/client.ts";
 import type { ReadRequest, Seen, SeenNode, ViewSetup } from "./tree-view.ts";

@@ -18,7 +18,8 @@
 import { AHEAD } from "../../core/client/calls.ts";
 import { isConnectionLost } from "../../core/client/errors.ts";
 import { recognizeCopies } from "../../core/client/copies.ts";
-import { isFinal, isZooKeeperError } from "../../core/client/index.ts";
+import { isFinal } from "../../core/client/events.ts";
+import { isZooKeeperError } from "../../core/client/index.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { retry } from "../base/retry.ts";
 import { currentOwner, now, since } from "../base/instants.ts";

@@ -1,7 +1,8 @@
 import { usableSignal } from "../../core/client/aborting.ts";
 import { decoderOf } from "../../core/client/decoding.ts";
 import { isZooKeeperError, requireOptions } from "../../core/client/errors.ts";
-import type { Acl, AsText, Data, EncodingOption, WriteOperation, ZooKeeper } from "../../core/client/index.ts";
+import type { Acl, AsText, Data, WriteOperation, ZooKeeper } from "../../core/client/index.ts";
+import type { EncodingOption } from "../../core/client/options.ts";
 import { requirePath } from "../../core/client/paths.ts";
 import { bytesOf } from "../../core/client/operations.ts";
 import { warnOfUnknownOptions } from "../../core/client/options.ts";

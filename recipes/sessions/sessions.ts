@@ -1,5 +1,6 @@
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
-import { isFinal, isZooKeeperError } from "../../core/client/index.ts";
+import { isFinal } from "../../core/client/events.ts";
+import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Credentials, ZooKeeper } from "../../core/client/index.ts";
 import { isConnectionLost } from "../../core/client/errors.ts";
 import { OPENER, withOpener } from "../../core/client/opener.ts";

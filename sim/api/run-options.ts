@@ -3,7 +3,6 @@ import { warnOnce } from "../../core/base/warnings.ts";
 import { requireMutants } from "../../core/mutants.ts";
 import { isThenable } from "../base/thenable.ts";
 import type { RunOptions } from "../run/report.ts";
-import { forProgram } from "../run/server-classes.ts";
 
 /** Returns the options to run with. Throws for mutants that would not be planted. */
 export function checkedOptions<Options extends RunOptions>(options: Options): Options {
@@ -13,5 +12,5 @@ export function checkedOptions<Options extends RunOptions>(options: Options): Op
     if (isThenable(options.attach?.(...args)))
       warnOnce('A run does not wait for an async "attach". What follows its first await happens after the run.');
   };
-  return forProgram({ ...options, attach });
+  return { ...options, attach };
 }

@@ -21,7 +21,7 @@ import { isHierarchical } from "./electorate.ts";
 import { MOVED_PORTS, PORTS } from "../wire/tap.ts";
 import { knownOptions, warnOfUnknownOptions } from "../../core/base/warnings.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
-import { PeerActor } from "../../core/server/peer/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import type { PortName } from "./ports.ts";
 import { listenersOf, PORT_NAMES } from "./ports.ts";
 import type { Observer } from "../faults/fact-listener.ts";
@@ -234,8 +234,7 @@ export class Ensemble {
   }
 
   #followPorts(name: string, actor: Actor | undefined): void {
-    const own =
-      this.#config.reconfigEnabled && actor instanceof PeerActor && actor.view.current.members.get(actor.myId);
+    const own = this.#config.reconfigEnabled && actor instanceof Peer && actor.view.current.members.get(actor.myId);
     if (own) this.host(name).listenAt(listenersOf(name, own));
   }
 

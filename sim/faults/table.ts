@@ -7,7 +7,7 @@ import { type CutFrame, cutFrame } from "./kinds/cut-frame.ts";
 import { type DiskError, diskError } from "./kinds/disk-error.ts";
 import { type DiskFull, diskFull } from "./kinds/disk-full.ts";
 import { type Drift, drift } from "./kinds/drift.ts";
-import type { FaultKind, FaultRecord, FaultTraits, FaultWorld, Waivable } from "./fault-kind.ts";
+import type { FaultKind, FaultRecord, FaultTraits } from "./fault-kind.ts";
 import { type Garble, garble } from "./kinds/garble.ts";
 import { type Heal, heal } from "./kinds/heal.ts";
 import { type Late, late } from "./kinds/late.ts";
@@ -86,22 +86,8 @@ const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K
   stepWall, drift, heal, cutFrame, late, lossy, removeFiles,
 };
 
-/** A {@link FaultKind}, with the names that its members had in earlier releases. */
-export interface ListedFaultKind extends FaultKind<FaultRecord> {
-  hostsOf(fault: FaultRecord): readonly string[];
-  /** @deprecated Use `inject`. */
-  strike(this: void, world: FaultWorld, fault: FaultRecord): void;
-  /** @deprecated Use `format`. */
-  tell(fault: FaultRecord): string;
-  /** @deprecated Use `waives`. */
-  costs?(fault: FaultRecord, schedule: readonly ScheduledFault[]): readonly Waivable[];
-}
-
 /** Every kind of fault, with its schema and an example, in the order of docs/reference/faults.md. */
-export const FAULT_KINDS: readonly ListedFaultKind[] = Object.values(KINDS).map((kind) => {
-  const row = kind as FaultKind<FaultRecord>;
-  return { ...row, hostsOf: targetsOf, strike: row.inject, tell: row.format, ...(row.waives && { costs: row.waives }) };
-});
+export const FAULT_KINDS: readonly FaultKind<FaultRecord>[] = Object.values(KINDS) as FaultKind<FaultRecord>[];
 const BY_KIND: ReadonlyMap<string, FaultKind<FaultRecord>> = new Map(FAULT_KINDS.map((row) => [row.kind, row]));
 
 export function kindOf(fault: FaultRecord): FaultKind<FaultRecord> {

@@ -4,7 +4,7 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import { packZxid } from "../../core/base/zxid.ts";
-import type { PeerActor } from "../../core/server/peer/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import { votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
@@ -38,7 +38,6 @@ import { LeaderLog } from "./leader-log.ts";
 import { committedUpTo } from "./results/ensemble-history.ts";
 import { ResultChecks } from "./results/result-checks.ts";
 import { accountOf } from "./account.ts";
-import { serverClassesOf } from "./server-classes.ts";
 import { watchLogTiming } from "../checkers/log-timing.ts";
 import type { LogTiming } from "../checkers/log-timing.ts";
 
@@ -76,7 +75,7 @@ export class EnsembleRun {
   readonly #derived: DerivedState;
   readonly #timing: LogTiming;
   readonly #reasons: Reasons;
-  readonly #peers = new Map<string, PeerActor>();
+  readonly #peers = new Map<string, Peer>();
   readonly #phases: readonly PhaseName[];
   /** Servers that stay faulty in the last phase. */
   faulty: readonly string[] = [];
@@ -84,7 +83,6 @@ export class EnsembleRun {
   constructor(scenario: Scenario, options: RunOptions, createProbes: CreateProbes) {
     this.scenario = scenario;
     const { mutants, brief = false } = options;
-    const { Member } = serverClassesOf(options);
     this.#phases = (scenario.phases ?? DEFAULT_PHASES).filter((name) => !brief || name !== "idle");
     this.recoveryLimit = recoveryLimitOf(scenario);
     this.leaders = new LeaderLog(
@@ -138,7 +136,7 @@ export class EnsembleRun {
       onExit: (host, exit) => this.operator.restart(host, exit, this.probes.provoked !== undefined),
       boot: (config, seed, _run, host) => {
         this.operator.onBoot(host, config);
-        const peer = new Member(this.crossings.watch(host, config), seed, mutants === undefined ? {} : { mutants });
+        const peer = new Peer(this.crossings.watch(host, config), seed, mutants === undefined ? {} : { mutants });
         this.#peers.set(host, peer);
         return this.admin.register(peer, withQuorumAuth(scenario, peer, seed));
       },

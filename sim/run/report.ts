@@ -41,8 +41,6 @@ export interface RunOptions {
   readonly budget?: Waivers;
   /** A fault that is never injected, has no effect or is cut short is a violation, unless the fault is `optional`. */
   readonly requireFaults?: boolean;
-  /** @internal See server-classes.ts. */
-  readonly exportedClasses?: boolean;
   /** @internal Called when the setup of a procedure has ended. */
   readonly onSetupEnd?: () => void;
 }
@@ -84,6 +82,5 @@ export const RUN_OPTIONS: OptionNames<RunOptions> = {
   brief: true,
   budget: true,
   requireFaults: true,
-  exportedClasses: true,
   onSetupEnd: true,
 };

@@ -1,5 +1,5 @@
 /** Creates the checkers of one run of an ensemble, in the order in which they have to hear of events. */
-import type { PeerActor } from "../../core/server/peer/peer.ts";
+import type { Peer } from "../../core/server/peer/peer.ts";
 import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
@@ -42,7 +42,7 @@ export interface RunCheckers extends EnsembleCheckers {
   readonly voters: Voters;
   readonly losses: AcceptedLosses;
   readonly steps: StepChecker;
-  readonly recoveries: RecoveryCheck<PeerActor>;
+  readonly recoveries: RecoveryCheck<Peer>;
   readonly files: Files;
   readonly removedFiles: RemovedFiles;
   readonly states: WholeState;
@@ -61,7 +61,7 @@ export interface RunCheckers extends EnsembleCheckers {
 
 export function runCheckers(
   run: Run,
-  peerOf: (host: string) => PeerActor | undefined,
+  peerOf: (host: string) => Peer | undefined,
   { mutants }: RunOptions,
 ): RunCheckers {
   const { scenario } = run;

@@ -10,7 +10,7 @@ import { DISK_RETRY_INTERVAL } from "../../core/limits.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
-import type { StandaloneActor } from "../../core/server/standalone.ts";
+import { StandaloneServer } from "../../core/server/standalone.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";
@@ -50,7 +50,6 @@ import { mustHold } from "../checkers/waivers/exceptions.ts";
 import { checkOpenSteps, openStepsOf } from "./unanswered-steps.ts";
 import { accountOf } from "./account.ts";
 import { NOTICED_WITHIN, RemovedFiles } from "../checkers/removed-files.ts";
-import { serverClassesOf } from "./server-classes.ts";
 import { checkState } from "./results/check-state.ts";
 import { ResultChecks } from "./results/result-checks.ts";
 import { StandaloneHistory } from "./results/standalone-history.ts";
@@ -64,7 +63,6 @@ const WAIT_LIMIT: Millis = 10_000;
 
 export function runStandalone(scenario: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
   const { mutants, listeners = [] } = options;
-  const { Standalone } = serverClassesOf(options);
   const waivers: WaiverTracker = new WaiverTracker(scenario, (host) => world.host(host).disk, options.budget);
 
   const now = (): Millis => Math.floor(world.now / MICROS_PER_MILLI);
@@ -96,7 +94,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const deadSessions: DeadSessions = new DeadSessions(scenario, () => world, report);
   const subject = standaloneRecovery(log, mutants, reportWrongStep);
   const recoveries = new RecoveryCheck(subject, (): Ensemble => ensemble, disks, reportWrongStep);
-  const serverOf = (): ServerState | undefined => (server.actor as StandaloneActor | undefined)?.state;
+  const serverOf = (): ServerState | undefined => (server.actor as StandaloneServer | undefined)?.state;
   const hasClosed = (_host: string, session: bigint): boolean =>
     log.entries.some(({ header }) => header.type === OpCode.closeSession && header.clientId === session);
   const handshakes = new SessionSteps(
@@ -139,7 +137,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     onExit: (host, exit) => operator.restart(host, exit, probes.provoked !== undefined),
     boot: (config, seed) =>
       admin.register(
-        new Standalone({ ...crossings.watch(SERVER, config), ensemble: undefined }, seed, mutants && { mutants }),
+        new StandaloneServer({ ...crossings.watch(SERVER, config), ensemble: undefined }, seed, mutants && { mutants }),
       ),
   });
   const { world } = ensemble;

@@ -3,7 +3,7 @@ import type { Actor } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { DigestService } from "../../core/protocol/digest-md5.ts";
-import type { PeerActor } from "../../core/server/peer/peer.ts";
+import type { Peer } from "../../core/server/peer/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
 import { probeAuth, saslAuth, seededSasl } from "./credentials.ts";
 import { QUEUE_LIMITS } from "./limits.ts";
@@ -47,7 +47,7 @@ export function featureSettings(scenario: Scenario, audit: string[]): Pick<Scena
   return { config, network: { ...network, window: Math.min(sizes?.bytes ?? network.window, ...queues), highWater: 0 } };
 }
 
-export function withQuorumAuth({ quorumSasl }: Scenario, peer: PeerActor, seed: number): Actor {
+export function withQuorumAuth({ quorumSasl }: Scenario, peer: Peer, seed: number): Actor {
   return quorumSasl === true
     ? new AuthenticatedPeer(peer, { ...seededSasl(DigestService.quorum, seed), required: true })
     : peer;

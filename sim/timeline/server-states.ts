@@ -70,11 +70,6 @@ export class ServerStates {
     return clauses.join(", ");
   }
 
-  /** @deprecated Use `format`. */
-  tell(): string {
-    return this.format();
-  }
-
   lines(): string[] {
     return this.all.map(({ server, is, epoch, last, committed }) => {
       const where = epoch > 0 ? ` in epoch ${epoch}` : "";

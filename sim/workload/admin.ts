@@ -4,8 +4,8 @@ import type { Zxid } from "../../core/base/zxid.ts";
 import { ZXID_ZERO } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { Writer } from "../../core/jute/writer.ts";
-import type { PeerActor } from "../../core/server/peer/peer.ts";
-import type { StandaloneActor } from "../../core/server/standalone.ts";
+import type { Peer } from "../../core/server/peer/peer.ts";
+import type { StandaloneServer } from "../../core/server/standalone.ts";
 import { emptyTree } from "../../core/storage/snapshot/empty-tree.ts";
 import type { Image } from "../../core/storage/rewrite/restore-files.ts";
 import { REWRITE_NOTE } from "../../core/storage/disk/files.ts";
@@ -40,7 +40,7 @@ export class Admin implements Observer {
   onBackup: ((zxid: number) => void) | undefined;
   onStored: ((zxid: number, backup: number) => void) | undefined;
   readonly #world: () => Simulator;
-  readonly #servers = new WeakMap<Actor, PeerActor | StandaloneActor>();
+  readonly #servers = new WeakMap<Actor, Peer | StandaloneServer>();
   /** The restores that running servers have not answered, oldest first. */
   #open: RestoreCall[] = [];
   #backup: { readonly zxid: Zxid; readonly bytes: Uint8Array } | undefined;
@@ -54,7 +54,7 @@ export class Admin implements Observer {
   }
 
   /** `actor` is what the host runs: `server`, or a layer around it. */
-  register(server: PeerActor | StandaloneActor, actor: Actor = server): Actor {
+  register(server: Peer | StandaloneServer, actor: Actor = server): Actor {
     this.#servers.set(actor, server);
     return actor;
   }
@@ -88,7 +88,7 @@ export class Admin implements Observer {
     this.#open = this.#open.filter(({ server }) => server !== host);
   }
 
-  #restore(client: string, name: string, server: PeerActor | StandaloneActor, config: ServerConfig): void {
+  #restore(client: string, name: string, server: Peer | StandaloneServer, config: ServerConfig): void {
     const image = this.#image(config);
     const backup = image.tree.lastProcessedZxid;
     const call: RestoreCall = { client, server: name, backup, stored: [], outcome: undefined, ended: Infinity };

@@ -2,7 +2,8 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { findOrder, MODELS, readHistory } from "../../check/index.ts";
+import { findOrder, readHistory } from "../../check/index.ts";
+import { MODELS } from "../../check/models/table.ts";
 import { blocksOf } from "../docs/blocks.ts";
 import { ROOT } from "../support/project.ts";
 

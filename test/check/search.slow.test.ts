@@ -1,7 +1,8 @@
 /** The search's pruning loses no valid order, and its limits hold. */
 import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
-import type { AnyModel, Operation, RegisterInput, RegisterOutput } from "../../check/index.ts";
+import type { AnyModel } from "../../check/models/table.ts";
+import type { Operation, RegisterInput, RegisterOutput } from "../../check/index.ts";
 import { findOrder, register, verifyOrder } from "../../check/index.ts";
 import { compareCheckers } from "../campaigns/agreement/agreement.ts";
 import { busyRegisters } from "../campaigns/agreement/speed.ts";

@@ -1,4 +1,4 @@
-/** Reports have reworded some properties and faults. The values that programs and saved runs match on have stayed. */
+/** Saved runs and the manual name some properties and faults by other words than reports do. */
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";

@@ -110,7 +110,7 @@ test.each(["m", "c"])("a .%sts program needs no cast and no seed of a crash, and
   expect(node(`plain.${kind}js`)).toBe("ran\n");
 });
 
-test("the types that programs read are as in earlier releases", () => {
+test("the values that programs read keep their branded types", () => {
   writeFileSync(path.join(project, "brands.ts"), WITH_BRANDS);
   expect(compile("--noEmit", "brands.ts")).toBe("");
 });

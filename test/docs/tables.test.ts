@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { ZooKeeper } from "../../core/client/index.ts";
 import { COMMAND_NAMES } from "../../cli/shell/session.ts";
 import { projectFiles } from "../support/project.ts";
-import { FORMER_PAGES, formerPage } from "./former-pages.ts";
 import { PART_NAMES, partsOf, withTables } from "./tables.ts";
 import { zookeeper } from "../support/node-zookeeper-client.ts";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
@@ -21,10 +20,6 @@ test.each(PAGES)("the generated tables of %s are up to date", async (page) => {
   await expect(withTables(read(page), page), `${page} is behind the code: npm run docs`).toMatchFileSnapshot(
     `../../${page}`,
   );
-});
-
-test.each(Object.keys(FORMER_PAGES))("the links of %s are up to date", async (page) => {
-  await expect(formerPage(page), `${page} is behind the topics: npm run docs`).toMatchFileSnapshot(`../../${page}`);
 });
 
 test("every generated table is used on some page", () => {

@@ -1,13 +1,12 @@
 /** Prints the size of the manual, counted as `wc -w` does. `npm run docs` runs it. */
 import { projectFiles } from "../support/project.ts";
-import { FORMER_PAGES } from "./former-pages.ts";
 import { readPage } from "./pages.ts";
 
 const wordsIn = (text: string): number => text.match(/\S+/g)?.length ?? 0;
 const sum = (numbers: number[]): number => numbers.reduce((a, b) => a + b, 0);
 
 const pages = projectFiles()
-  .filter((file) => /^docs\/(?!internals).*\.md$/.test(file) && !(file in FORMER_PAGES))
+  .filter((file) => /^docs\/(?!internals).*\.md$/.test(file))
   .map(readPage);
 const sizes = pages.map(wordsIn).toSorted((a, b) => a - b);
 const generated = sum(pages.flatMap((page) => page.match(/<!-- begin [^]*?<!-- end .*-->/g) ?? []).map(wordsIn));

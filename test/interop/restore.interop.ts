@@ -135,7 +135,7 @@ fullTest.each([
   const [ours, , apache] = ensemble.members as [Member, Member, Member];
   const image = await backup(ours);
   await create(ours, "kept");
-  const refusal = { status: 409, text: expect.stringMatching(/runs Apache ZooKeeper or an earlier release/) };
+  const refusal = { status: 409, text: expect.stringMatching(/runs Apache ZooKeeper/) };
   expect(await restore(ours, image)).toEqual(refusal);
   await apache.stop();
   await ensemble.awaitLeader(60_000, apache);

@@ -204,7 +204,7 @@ fullTest("attw finds the types of every entry point, in every mode of resolution
 });
 
 const PORTABLE = `
-import { Client, Code, OPEN_ACL_UNSAFE, isZooKeeperError, ZooKeeper } from "vivarium/client";
+import { Code, OPEN_ACL_UNSAFE, isZooKeeperError, ZooKeeper } from "vivarium/client";
 import type { AbortSignalLike, Acl, ClientOptions, NodeData, Stat, WatchEvent, ZooKeeperError } from "vivarium/client";
 import { DEFAULT_SERVER_CONFIG, NO_FACTS, Outbox, StandaloneServer } from "vivarium/core";
 import type { Actor, Context, Facts, ServerConfig } from "vivarium/core";
@@ -228,7 +228,7 @@ export async function last(zk: ZooKeeper, signal: AbortSignalLike): Promise<stri
 }
 export const missing = (error: unknown): error is ZooKeeperError => isZooKeeperError(error, "NONODE");
 export const facts: Facts = NO_FACTS;
-export const used = [Client, Code, Outbox, (cx: Context): number => cx.now];
+export const used = [Code, Outbox, (cx: Context): number => cx.now];
 // @ts-expect-error There is no such mode.
 export const wrong = (zk: ZooKeeper): Promise<string> => zk.create("/", null, { mode: "sometimes" });
 `;
@@ -238,8 +238,8 @@ const GLASS = `
 import { DEFAULT_SERVER_CONFIG, StandaloneServer } from "vivarium/core";
 import { Mutex } from "vivarium/recipes";
 import type { Lock, NodeOptions } from "vivarium/recipes";
-import { runStory, storyNamed } from "vivarium/scenarios";
-import type { Story } from "vivarium/scenarios";
+import { findScenario, runNamedScenario } from "vivarium/scenarios";
+import type { NamedScenario } from "vivarium/scenarios";
 import { address, Simulator } from "vivarium/sim";
 import type { Fault, Report, ScheduledFault } from "vivarium/sim";
 
@@ -251,11 +251,11 @@ const faults: ScheduledFault[] = [{ when: { at: 5 }, fault: { kind: "stop", host
 const world = new Simulator({ seed: 1, faults });
 const boot = (seed: number): StandaloneServer => new StandaloneServer(DEFAULT_SERVER_CONFIG, seed);
 world.addHost({ name: "server", listens: [{ address: address("server:1"), port: "client" }], boot }).start();
-const story: Story | undefined = storyNamed("two-leaders");
+const named: NamedScenario | undefined = findScenario("two-leaders");
 const options: NodeOptions = { data: "me" };
 export const lock = (...[zk, path]: ConstructorParameters<typeof Mutex>): Promise<Lock> =>
   new Mutex(zk, path, options).acquire({ signal: AbortSignal.timeout(1000) });
-export const report: Report | undefined = story && runStory(story);
+export const report: Report | undefined = named && runNamedScenario(named);
 `;
 
 const ON_NODE = `

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { ROUND_MAX } from "../../core/election/messenger.ts";
-import { Peer } from "../../core/server/exported/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import type { EnsembleOptions } from "../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import type { TroubleName } from "../../sim/scenario/troubles.ts";
@@ -74,7 +74,7 @@ test("a wiped member does not rejoin on the word of one follower that has no rec
   ensemble.start("server2");
   expect(ensemble.settle(10_000)).toBe(true);
   ensemble.until(() => false, 2000);
-  expect(ensemble.host("server1").actor.report().joined).not.toContain(2);
+  expect(ensemble.host("server1").actor.electionHost.report().joined).not.toContain(2);
   ensemble.strike({ kind: "refuse", host: ensemble.leader(), port: "election", how: "refused", lasts: Infinity });
   isLost = (from, to) => (to === 1 && from !== 2) || (to === 2 && from !== 1);
   ensemble.strike({ kind: "loseDisk", host: "server2", down: 100 });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
-import type { PeerActor } from "../../core/server/peer/peer.ts";
+import type { Peer } from "../../core/server/peer/peer.ts";
 import { configOnDisk } from "../../sim/ensemble/config-files.ts";
 import { TestCluster } from "./test-cluster.ts";
 
@@ -13,7 +13,7 @@ test.each([
   const { ensemble, leader } = cluster;
   const name = cluster.followers[0]!;
   const host = ensemble.host(name);
-  const peer = host.actor as PeerActor;
+  const peer = host.actor as Peer;
   const client = cluster.client(leader);
   cluster.until(() => !peer.roleHost.isWritingConfig);
   ensemble.strike({ kind: "slowDisk", host: name, by: 10, lasts: 5000 });

@@ -1,7 +1,7 @@
 /** Followers that choose a leader just as it stops leading elect another soon. All timeouts are the defaults of zoo.cfg. */
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
-import type { Peer } from "../../core/server/exported/peer.ts";
+import type { Peer } from "../../core/server/peer/peer.ts";
 import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import { settledEnsemble } from "../support/simulated.ts";
 
@@ -21,7 +21,7 @@ function millisWithoutLeader(servers: number, seed: number): number {
   expect(ensemble.leader()).toBe(leader);
   const began = ensemble.world.now;
   const host = ensemble.host(leader);
-  host.run((cx) => (host.actor as Peer).leave(cx, "it has no quorum"));
+  host.run((cx) => (host.actor as Peer).roleHost.leave(cx, "it has no quorum"));
   expect(ensemble.settle(60_000)).toBe(true);
   return (ensemble.world.now - began) / 1000;
 }

@@ -1,6 +1,6 @@
 /** Three simulated members that begin with old data. TestCluster's checkers need a history from its first txn. */
 import { expect } from "vitest";
-import { PeerActor } from "../../core/server/peer/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import { TestClient } from "./test-cluster.ts";
@@ -14,7 +14,7 @@ export class OldEnsemble {
       seed,
       network: { ...FAST_NETWORK, connectTimeout: [20_000, 30_000] },
       config: { preAllocSize: 0, minSessionTimeout: 60_000, maxSessionTimeout: 60_000, ...config },
-      boot: (settings, bootSeed) => new PeerActor(settings, bootSeed),
+      boot: (settings, bootSeed) => new Peer(settings, bootSeed),
     });
     for (const { disk } of this.hosts) for (const [name, bytes] of files) disk.put(name, bytes.slice());
     this.start();

@@ -3,8 +3,8 @@ import { expect } from "vitest";
 import { Client } from "../../core/client/client.ts";
 import * as zk from "../../core/client/operations.ts";
 import { configOf } from "../../core/client/options.ts";
-import { PeerActor } from "../../core/server/peer/peer.ts";
-import { StandaloneActor } from "../../core/server/standalone.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
+import { StandaloneServer } from "../../core/server/standalone.ts";
 import { DerivedState } from "../../sim/checkers/derived-state.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 import { FAST_DISK } from "../../sim/world/disk/disk.ts";
@@ -64,7 +64,7 @@ export class BusyServers {
 
   boot(config, seed = 0) {
     const isSingle = this.ensemble.names.length === 1;
-    return isSingle ? new StandaloneActor({ ...config, ensemble: undefined }, seed) : new PeerActor(config, seed);
+    return isSingle ? new StandaloneServer({ ...config, ensemble: undefined }, seed) : new Peer(config, seed);
   }
 
   get hosts() {

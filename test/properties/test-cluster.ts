@@ -5,7 +5,7 @@ import { Client } from "../../core/client/client.ts";
 import { configOf } from "../../core/client/options.ts";
 import type { Operation } from "../../core/client/operations.ts";
 import type { WatchEvent } from "../../core/client/events.ts";
-import { PeerActor } from "../../core/server/peer/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import { StepChecker } from "../../sim/checkers/steps/step-checker.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
@@ -69,7 +69,7 @@ export class TestCluster {
         { fact() {}, log: (host, _, text) => void this.logLines.push(`${host}: ${text}`) },
         { fact() {}, log: (host, _level, _text, fields = {}) => void this.logFields.push([host, fields]) },
       ],
-      boot: (config, bootSeed) => new PeerActor(config, bootSeed),
+      boot: (config, bootSeed) => new Peer(config, bootSeed),
     });
     StepChecker.attach(this.ensemble, this.checkers.truth, report);
   }
@@ -130,7 +130,7 @@ export class TestCluster {
 
   /** A node's data on one server; undefined if the node does not exist. */
   dataOn(server: string, path: string): string | undefined {
-    const tree = (this.ensemble.host(server).actor as PeerActor).database!.tree;
+    const tree = (this.ensemble.host(server).actor as Peer).database!.tree;
     const node = tree.find(path);
     return node < 0 ? undefined : String.fromCharCode(...(tree.data(node) ?? []));
   }
@@ -139,7 +139,7 @@ export class TestCluster {
     const states = this.ensemble.names
       .filter((name) => this.ensemble.host(name).running)
       .map((name) => {
-        const { tree, sessions } = (this.ensemble.host(name).actor as PeerActor).database!;
+        const { tree, sessions } = (this.ensemble.host(name).actor as Peer).database!;
         const ids = [...sessions.committed()].map(([id]) => id).join();
         return { zxid: tree.lastProcessedZxid, what: `${tree.treeDigest.to53()} ${ids}` };
       });

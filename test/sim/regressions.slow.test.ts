@@ -2,7 +2,8 @@
 import { expect, test } from "vitest";
 import { clientAt } from "../../scenarios/client-at.ts";
 import type { Scenario } from "../../sim/index.ts";
-import { PacketLog, runScenario, scenario } from "../../sim/index.ts";
+import { PacketLog } from "../../sim/wire/packet-log.ts";
+import { runScenario, scenario } from "../../sim/index.ts";
 import type { Step } from "../../sim/workload/steps.ts";
 import { crashAt } from "../../sim/faults/records.ts";
 

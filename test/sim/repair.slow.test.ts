@@ -3,7 +3,8 @@ import { expect, test } from "vitest";
 import { REPAIR_WAITING } from "../../core/server/repair.ts";
 import { findScenario } from "../../scenarios/catalogue.ts";
 import type { FactListener, Scenario, ScheduledFault, Simulator } from "../../sim/index.ts";
-import { FAST_DISK, runScenario, scenario } from "../../sim/index.ts";
+import { FAST_DISK } from "../../sim/world/disk/disk.ts";
+import { runScenario, scenario } from "../../sim/index.ts";
 import { crashAt } from "../../sim/faults/records.ts";
 import { sample } from "../support/size.ts";
 

@@ -1,6 +1,6 @@
 /** An ensemble with forceSync=no, whose members all lose power. */
 import { expect, test } from "vitest";
-import type { Peer } from "../../core/server/exported/peer.ts";
+import type { Peer } from "../../core/server/peer/peer.ts";
 import type { Simulator } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
 import { sample } from "../support/size.ts";

@@ -8,7 +8,7 @@ import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
-import { StandaloneServer } from "../../core/server/exported/standalone.ts";
+import { StandaloneServer } from "../../core/server/standalone.ts";
 import { Inbox } from "./inbox.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 import { type ConnectOptions, RawClient } from "./raw-client.ts";

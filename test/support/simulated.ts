@@ -1,7 +1,7 @@
 /** Common setups of the simulator's tests. */
 import { expect } from "vitest";
 import type { Actor, Context, Millis } from "../../core/actor.ts";
-import { Peer } from "../../core/server/exported/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import type { EnsembleOptions, Report, RunOptions, Scenario, Simulator } from "../../sim/index.ts";
 import { Ensemble, runScenario } from "../../sim/index.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";

@@ -1,7 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { idle } from "../../core/index.ts";
-import { FAST_DISK, FAST_NETWORK, Simulator } from "../../sim/index.ts";
+import { FAST_DISK } from "../../sim/world/disk/disk.ts";
+import { FAST_NETWORK, Simulator } from "../../sim/index.ts";
 import { simulations } from "../../testing/fast-check.ts";
 import { warningsOf } from "../support/warnings.ts";
 import { check } from "./run-details.ts";

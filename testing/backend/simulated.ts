@@ -4,7 +4,7 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import type { Bugs } from "../../core/mutants.ts";
 import { bugsOf, NO_BUGS } from "../../core/mutants.ts";
-import { PeerActor } from "../../core/server/peer/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";
@@ -104,7 +104,7 @@ export class SimulatedBackend implements Backend {
       listeners,
       ...(config && { config }),
       ...(ensemble && { ensemble }),
-      boot: (options, bootSeed) => new PeerActor(options, bootSeed, { planted }),
+      boot: (options, bootSeed) => new Peer(options, bootSeed, { planted }),
       onExit: (host, exit) => this.#onExit(host, exit),
     });
     for (const [file, bytes] of options.serverFiles ?? [])
@@ -200,9 +200,9 @@ export class SimulatedBackend implements Backend {
     const all = this.#serving().flatMap(({ roleHost }) => [...roleHost.state.watches.entries()]);
     return all.map(([watcher, path, kind]) => ({ session: (watcher as Origin).session, path, kind }));
   }
-  #serving(): PeerActor[] {
-    const peers = this.servers.map((name) => this.#ensemble.host(name).actor as PeerActor | undefined);
-    return peers.filter((peer): peer is PeerActor => peer?.serving === true);
+  #serving(): Peer[] {
+    const peers = this.servers.map((name) => this.#ensemble.host(name).actor as Peer | undefined);
+    return peers.filter((peer): peer is Peer => peer?.serving === true);
   }
 
   /** Sets the number of the next sequential node below `path`. The change is lost when a server restarts. */
@@ -225,7 +225,7 @@ export class SimulatedBackend implements Backend {
     if (exit.kind !== "crashed" && this.servers.includes(host.name)) host.startLater(SERVER_DELAY);
   }
   #treeOf(name: string): DataTree | undefined {
-    const actor = this.#ensemble.host(name).actor as PeerActor | undefined;
+    const actor = this.#ensemble.host(name).actor as Peer | undefined;
     return actor?.database?.tree;
   }
 }

@@ -32,9 +32,7 @@ export function describeHidden({
   // One line may throw for many names and numbers, but a library's call may fail with several codes.
   const { code } = Object(culprit) as { readonly code?: unknown };
   const key = place === undefined ? `${role} ${kindOfText(error)}` : `${place} ${String(code)}`;
-  const worded = (when: string): Warning => warning(id, { name: process, when, error, place }, key);
-  const formerly = facts === undefined ? [] : [worded("of an error that no fault explains, and was restarted")];
-  return { ...worded(when), stop: { property: EXPLAINED, what: error }, formerly };
+  return { ...warning(id, { name: process, when, error, place }, key), stop: { property: EXPLAINED, what: error } };
 }
 
 /** Describes `thrown` so that its part `culprit` shows. */

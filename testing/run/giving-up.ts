@@ -1,13 +1,13 @@
 /** Words the warnings for the failures that an outage has excused. findings/excuses.ts decides which those are. */
 import type { Runner } from "../world/runner.ts";
 import { TEST } from "../process/simulated-process.ts";
-import { isAssertion, isBug, isError, reportsLoss } from "../base/errors.ts";
+import { isBug, isError, reportsLoss } from "../base/errors.ts";
 import { wordingOf } from "../base/violation.ts";
 import type { Excuse, Failure } from "../findings/excuses.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { entryFor, quoteOf } from "../warnings/answers.ts";
 import { excerptOf, inOneLine } from "../warnings/excerpt.ts";
-import type { Facts, Quotes, Warning, Wording } from "../warnings/warning.ts";
+import type { Facts, Quotes, Warning } from "../warnings/warning.ts";
 import { warning } from "../warnings/warning.ts";
 import { reportDroppedAssertions } from "./dropped-assertions.ts";
 
@@ -26,7 +26,7 @@ function warningFor(runner: Runner, failure: Failure, excuse: Excuse): Warning {
   const facts = factsOfGivingUp(runner, failure);
   if (excuse.kind === "gave up") {
     const report = reportsLoss(failure.violation.error) ? undefined : "world.reportViolation(name, message)";
-    return { ...warning("gave-up", { ...facts, report }, key), formerly: wordingsOf(facts) };
+    return warning("gave-up", { ...facts, report }, key);
   }
   const timer = `${excuse.timer.passes} in ${excuse.timer.process}`;
   return warning("gave-up-at-timeout", { ...facts, timer }, key);
@@ -49,12 +49,6 @@ function describeEnd({ failure }: Runner): string {
   return failure?.excuse === undefined ? "went on" : "ended without its final checks";
 }
 
-/** An entry of `intended` may quote advice that does not apply to this process. */
-function wordingsOf(facts: Facts<"gave-up">): Wording[] {
-  const general = { ...facts, restartAfter: "restartAfter", faultPeriod: "faultPeriod" };
-  return [warning("gave-up", facts), warning("gave-up", general)];
-}
-
 interface Described {
   readonly failure: string;
   readonly subject: string;
@@ -72,12 +66,11 @@ function undecided(runner: Runner, failure: Failure): Warning {
     ...warning(id, { ...facts, place, ended: describeEnd(runner) }, `undecided ${key}`),
     quotes,
     stop: { property, what, at },
-    formerly: formerWordingsOf(runner, failure),
   });
   const slip = wordedAs("undecided");
   if (runner.plan.isAddedOutage !== true) return slip;
   // An entry of `intended` that silences the slip silences the notice too.
-  return { ...wordedAs("undecided-earlier-write"), formerly: [slip, ...formerWordingsOf(runner, failure)] };
+  return { ...wordedAs("undecided-earlier-write"), silencedWith: slip };
 }
 
 function describeProcess(name: string, what: string, place: string | undefined): Described {
@@ -100,17 +93,4 @@ function placeOf({ violation: { error }, source }: Failure): string | undefined 
   const thrown = isError(error) ? error.stack : undefined;
   const declared = source.kind === "condition" ? source.declared?.stack : undefined;
   return placeIn(thrown ?? "") ?? placeIn(declared ?? "");
-}
-
-/** In 0.8.0, an undecided failure had the warning `gave-up`, mostly with two more sentences. */
-function formerWordingsOf(runner: Runner, failure: Failure): Wording[] {
-  const { periodWith, periodWithout } = runner.coverage.timing.longOutage ?? {};
-  const counts = ` With an explicit faultPeriod, such as faultPeriod: ${periodWith}, assertions, properties and unexplained errors count in this outage, and fail the test.`;
-  const leavesOut =
-    periodWithout === undefined ? "" : ` With faultPeriod: ${periodWithout}, the test leaves this outage out.`;
-  const { what, error } = failure.violation;
-  const isOrdinary = failure.source.kind === "process" && !isAssertion(error);
-  const facts = { ...factsOfGivingUp(runner, failure), error: isOrdinary ? what : inOneLine(what) };
-  const unexplained = wordingsOf(facts).map((one) => ({ ...one, text: one.text + counts + leavesOut }));
-  return [...unexplained, ...wordingsOf(facts)];
 }

@@ -95,7 +95,7 @@ async function runSimulated(plan: RunPlan, body: Body, observers: readonly RunOb
 export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<Omit<Outcome, "hash" | "events">> {
   const {
     drawn = isDrawn(plan.faults),
-    faultPeriod = plan.troubleFor ?? plan.learnedPeriod ?? runner.scaled(FAULT_PERIOD),
+    faultPeriod = plan.learnedPeriod ?? runner.scaled(FAULT_PERIOD),
     doneWithin = runner.scaled(DONE_WITHIN),
   } = plan;
   const { coverage } = runner;
@@ -108,7 +108,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   await runner.pass(drawn ? SETUP_MAX : 1, () => runner.clients.length > 0 || isDone());
   const { timing } = coverage;
   [timing.from, timing.lastStart] = [runner.now, 0];
-  const isExplicit = (plan.faultPeriod ?? plan.troubleFor) !== undefined;
+  const isExplicit = plan.faultPeriod !== undefined;
   timing.period = { length: faultPeriod, ordinary: runner.scaled(FAULT_PERIOD), isExplicit };
   if (drawn && isExplicit && faultPeriod < Infinity) timing.generatedUntil = timing.from + faultPeriod;
   const faults = armSchedule(runner, drawn, runner.now + faultPeriod);

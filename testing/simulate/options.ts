@@ -134,7 +134,6 @@ const OPTIONS = {
     ),
   ),
   faultPeriod: v.exactOptional(lasting),
-  troubleFor: v.exactOptional(lasting),
   doneWithin: v.exactOptional(lasting),
   target: v.exactOptional(oneOf(["apache"])),
   servers: v.exactOptional(count),
@@ -178,7 +177,7 @@ export function validateOptions(options: SimulateOptions, body: unknown, faultPe
     throw refuse(`the fault ${ofApache} needs target: "apache"`);
   if (ofApache !== undefined && (parsed.servers ?? 3) < 3)
     throw refuse(`the fault ${ofApache} needs at least 3 servers`);
-  const healAt = parsed.faultPeriod ?? parsed.troubleFor ?? scaled(faultPeriod, parsed);
+  const healAt = parsed.faultPeriod ?? scaled(faultPeriod, parsed);
   for (const [i, fault] of (parsed.faults ?? []).entries()) {
     if (typeof fault === "string" || !("at" in fault.when) || fault.when.at < healAt) continue;
     throw refuse(

@@ -9,7 +9,7 @@ import type { Warning } from "../warnings/warning.ts";
 
 /** Undefined unless the test sets a period, and lets the kit generate faults that are meant to expire a session. */
 export function describeShortPeriod(options: RunOptions, owners: Owners): Warning | undefined {
-  const period = options.faultPeriod ?? options.troubleFor;
+  const period = options.faultPeriod;
   const kinds: readonly unknown[] = options.faults ?? CLIENT_FAULTS;
   const tickTime = tickTimeOf(options);
   const { last } = owners;
@@ -29,12 +29,7 @@ export function describeShortPeriod(options: RunOptions, owners: Owners): Warnin
   if (granted === undefined)
     return warning(needed === undefined ? "node-outlasts-any-period" : "node-outlasts-period", ofNode);
 
-  const ofSession = (advised: number | undefined, role?: string): Warning =>
-    advised === undefined
-      ? warning("session-outlasts-any-period", { period, granted, role })
-      : warning("session-outlasts-period", { period, granted, needed: advised });
+  if (needed !== undefined) return warning("session-outlasts-period", { period, granted, needed });
   const isWarmUpToBlame = periodWithExpiry([owners.longestSession], tickTime) !== undefined;
-  // An entry of `intended` may quote the advice for the session alone.
-  const formerly = [ofSession(periodWithExpiry([withoutNode(granted)], tickTime))];
-  return { ...ofSession(needed, isWarmUpToBlame ? last.role : undefined), formerly };
+  return warning("session-outlasts-any-period", { period, granted, role: isWarmUpToBlame ? last.role : undefined });
 }

@@ -237,7 +237,7 @@ async function runValidated<Values>(
   for (const one of examples)
     await runAll({ ...prepared, subject: one }, only({ seed: from + one.example }), () => `examples.${one.example}`);
 
-  const period = plan.faultPeriod ?? plan.troubleFor;
+  const period = plan.faultPeriod;
   const isGenerated = isDrawn(plan.faults);
   const countFor = (all: number): number => shareOf(all - examples.length);
   const search = new Search({

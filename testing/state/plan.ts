@@ -44,8 +44,6 @@ export interface RunOptions extends Pick<BackendOptions, "servers" | "target" | 
    * five times as long as the outage.
    */
   readonly faultPeriod?: Millis;
-  /** @deprecated Use `faultPeriod`. */
-  readonly troubleFor?: Millis;
   /** How long after the fault period all processes must have finished. Default 30000. */
   readonly doneWithin?: Millis;
   /** The longest session that the servers grant. Generated faults and default time limits scale with it. Default 2000. */

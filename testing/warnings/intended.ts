@@ -15,7 +15,7 @@ export class Intended {
 
   /** `except`: an entry that does not count. */
   silences(one: Warning, except?: Pattern): boolean {
-    const wordings = [one, ...(one.formerly ?? [])];
+    const wordings = one.silencedWith === undefined ? [one] : [one, one.silencedWith];
     const matches = this.entries.filter(
       (entry) => entry !== except && wordings.some((wording) => isEntryFor(wording, entry)),
     );

@@ -17,8 +17,8 @@ export interface Warning {
   readonly message: string;
   /** The message and the remedy. */
   readonly text: string;
-  /** Its wordings in earlier versions, which an entry of `intended` may name or quote. */
-  readonly formerly?: readonly Wording[];
+  /** Another warning about the same failure. An entry of `intended` that matches it silences this one too. */
+  readonly silencedWith?: Wording;
   /** The failure at which a replay of the run stops. */
   readonly stop?: ReplayStop;
   /** Texts for `intended`: one that matches this failure, and one that matches all failures of its process or check. */

@@ -27,7 +27,7 @@ import type { NodeSeen } from "../base/tree.ts";
 import type { ReportViolation, Violation } from "../base/violation.ts";
 import { describeValue, TreeUnavailable, valueOf } from "../base/violation.ts";
 import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
-import type { FinalCheck, Runner } from "./runner.ts";
+import type { Runner } from "./runner.ts";
 
 /** Options of {@link World.arm} and {@link World.loseReply}. */
 export interface ArmOptions {
@@ -55,12 +55,6 @@ export class World {
     this.backend = runner.backend;
   }
 
-  /** @deprecated Use `reportViolation`. */
-  readonly blame: ReportViolation = (property, what) => this.reportViolation(property, what);
-  /** @deprecated The former name of `backend`. */
-  get ground(): Backend {
-    return this.backend;
-  }
   /** Names of servers, in order of id. */
   get servers(): readonly string[] {
     return this.runner.servers;
@@ -286,14 +280,6 @@ export class World {
   }
   /** Adds a line to the timeline. */
   readonly log = (process: string, text: string): void => this.runner.log(process, text);
-  /** @deprecated Internal. */
-  get calmSince(): Millis {
-    return this.runner.healedAt;
-  }
-  /** @deprecated Internal. */
-  get promises(): FinalCheck[] {
-    return this.runner.finalChecks;
-  }
   /** Describes each unfinished process and what it waits for. */
   get busy(): readonly string[] {
     return this.runner.busy;

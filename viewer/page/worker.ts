@@ -4,7 +4,7 @@
  */
 import { MUTANT_NAMES, MUTANTS } from "../../core/mutants.ts";
 import type { MutantRow } from "../../core/mutants.ts";
-import { THEMES } from "../../scenarios/catalogue.ts";
+import { THEMES } from "../../scenarios/themes.ts";
 import { scenarioOf } from "../../sim/explore/explore-seed.ts";
 import { findFailingSeed, writeFailure } from "../../sim/explore/failure-file.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
@@ -51,9 +51,9 @@ function parse(experiment: Experiment): Parameters<typeof recordScenario> {
 
 const api: Api = {
   catalogue: () => ({
-    themes: THEMES.map(({ title, stories }) => ({
+    themes: THEMES.map(({ title, scenarios }) => ({
       title,
-      entries: stories.map(({ scenario, mutant, historic }) => ({
+      entries: scenarios.map(({ scenario, mutant, historic }) => ({
         label: historic ? `${scenario.name} (${historic})` : scenario.name,
         scenario: writeScenario(scenario),
         mutants: mutant ? [mutant] : [],

@@ -1,5 +1,6 @@
 /** Converts a history that `vivarium check` has checked to the data of a diagram, with one lane per process. */
-import type { AnyModel, History, Operation, Verdict } from "../../check/index.ts";
+import type { AnyModel } from "../../check/models/table.ts";
+import type { History, Operation, Verdict } from "../../check/index.ts";
 import { summarize } from "../../check/verdict.ts";
 import type { Item, Recording } from "../recording.ts";
 

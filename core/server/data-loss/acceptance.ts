@@ -37,10 +37,9 @@ export function answerRequest(
   const best = copyNamed(s, wait, named);
   if (named !== undefined && isEmptyCopy(named) && best !== undefined && best.zxid > 0)
     return `server ${best.id} has data up to ${formatZxid(best.zxid)}, so the ensemble would not be empty`;
-  const obstacle =
-    best && hasTwoSides(wait) ? (olderServerAhead(s, best) ?? apacheOfOtherSide(s, wait, best)) : undefined;
+  const obstacle = best && hasTwoSides(wait) ? (apacheAhead(s, best) ?? apacheOfOtherSide(s, wait, best)) : undefined;
   if (named !== undefined && obstacle !== undefined)
-    return `server ${obstacle} runs Apache or a release before 0.3.0, so it takes no part in a choice, and its data may replace the copy or mix with it. Instead, follow ${cite("emptyMember")} for every member whose data you give up`;
+    return `server ${obstacle} runs Apache, so it takes no part in a choice, and its data may replace the copy or mix with it. Instead, follow ${cite("emptyMember")} for every member whose data you give up`;
   if (named !== undefined) return best ? named : `no voter that is present has the copy ${formatCopy(named)}`;
   const withData = all.filter(({ zxid }) => zxid > 0);
   const sides = new Set(withData.map(({ id, isGivenUp }) => isGivenUp || id === s.seededVoterAhead));
@@ -72,9 +71,9 @@ function hasTwoSides(wait: WaitName | undefined): boolean {
 }
 
 /** A voter that takes no part in a choice, and whose vote would win an election against `copy`. */
-function olderServerAhead({ presentVoters }: Situation, copy: Copy): number | undefined {
+function apacheAhead({ presentVoters }: Situation, copy: Copy): number | undefined {
   const wins = ({ vote }: Peer): boolean => (vote.peerEpoch - copy.epoch || vote.zxid - copy.zxid) > 0;
-  return presentVoters.find((peer) => peer.kind !== "vivarium" && !peer.abstains && wins(peer))?.id;
+  return presentVoters.find((peer) => peer.kind === "apache" && !peer.abstains && wins(peer))?.id;
 }
 
 /**
@@ -91,10 +90,9 @@ function apacheOfOtherSide(s: Situation, wait: WaitName | undefined, copy: Copy)
 
 /** The best of `copies` that a command on some member accepts. */
 export function commandedCopy(s: Situation, copies: readonly Copy[]): Copy | undefined {
-  const accepted = s.commands.flatMap(({ zxid, ensemble }) => {
-    const name = ensemble === undefined ? undefined : { ensemble, zxid };
-    const best = bestCopy(s.view, mayBeMeant(copies, zxid), name);
-    return best !== undefined && best.zxid >= zxid ? [best] : [];
+  const accepted = s.commands.flatMap((name) => {
+    const best = bestCopy(s.view, mayBeMeant(copies, name.zxid), name);
+    return best !== undefined && best.zxid >= name.zxid ? [best] : [];
   });
   return bestOf(accepted);
 }

@@ -15,7 +15,7 @@ export interface Copy {
   readonly isGivenUp: boolean;
   /** Its member has never adopted an epoch, so any txn in it was copied in. */
   readonly isSeeded: boolean;
-  /** Apache and releases before 0.3.0 do not say which ensemble their data is of, and never give it up. */
+  /** Apache's server does not say which ensemble its data is of, and never gives it up. */
   readonly ensemble: EnsembleReport | undefined;
   readonly epoch: number;
   readonly zxid: Zxid;

@@ -1,7 +1,7 @@
 /** Encodes a member's own data for its election messages, which peers.ts decodes: its report, and the zxid of its vote. */
 import type { Zxid } from "../../base/zxid.ts";
 import { packZxid, ZXID_ZERO } from "../../base/zxid.ts";
-import type { EnsembleReport, MemberReport, Standing } from "../../protocol/election-messages.ts";
+import type { MemberReport } from "../../protocol/election-messages.ts";
 import { ZXID_NONE } from "../../protocol/quorum-packets.ts";
 import type { Origin } from "../../storage/member/identity.ts";
 import { areDifferentEnsembles } from "../../storage/member/identity.ts";
@@ -9,12 +9,8 @@ import { lastTxnAt, spanOf } from "../../storage/member/lineage.ts";
 import type { Member } from "./own-state.ts";
 import { isHeld, isWriting } from "./own-state.ts";
 
-export interface OwnReport extends MemberReport {
-  readonly standing: Standing & { readonly ensemble: EnsembleReport };
-}
-
 /** It is appended to each election message. */
-export function reportOf(member: Member): OwnReport {
+export function reportOf(member: Member): MemberReport {
   const { data, state } = member;
   const { lastZxid, spans, origin } = data;
   const { id, beganEmpty, since, spanIds, isFork = false } = reportedOrigin(member);

@@ -5,15 +5,14 @@
 import type { Zxid } from "../../base/zxid.ts";
 import { epochOf, packZxid, ZXID_ZERO } from "../../base/zxid.ts";
 import type { Vote } from "../../election/vote.ts";
-import type { EnsembleReport, MemberReport, Notification, Standing } from "../../protocol/election-messages.ts";
+import type { MemberReport, Notification } from "../../protocol/election-messages.ts";
+import type { CopyName } from "../loss-request.ts";
 import type { Copy, IdentifiedCopy, Provenance } from "./copies.ts";
-import type { OwnReport } from "./own-report.ts";
 
 /** Another member, as its latest election message describes it. */
 export type Peer = Ballot & Server;
 
-/** Each kind says more about itself than the one before. */
-export type Server = Apache | Vivarium01 | Vivarium02 | Vivarium;
+export type Server = Apache | Vivarium;
 
 /** The sender's part in the election. */
 interface Ballot {
@@ -23,7 +22,7 @@ interface Ballot {
   readonly abstains: boolean;
   /** The history that it votes for has had a leader. */
   readonly hasHadLeader: boolean;
-  /** It has a txn. A server that does not describe its data is judged by its vote. */
+  /** It has a txn. Apache's server is judged by its vote. */
   readonly hasTxns: boolean;
   /** It has a txn or an epoch, or votes for a server that has. */
   readonly showsHistory: boolean;
@@ -38,12 +37,15 @@ interface Basics {
   readonly copy: Copy;
 }
 
-/** Apache's server, or one of Vivarium's first two releases. It sends only its vote, whose epoch stands in for its own. */
+/** Apache's server. It sends only its vote, whose epoch stands in for its own. */
 interface Apache extends Basics {
   readonly kind: "apache";
 }
 
-interface ReportsEpochs extends Basics {
+/** A server that describes its own data in a report. */
+export interface Vivarium extends Basics {
+  readonly kind: "vivarium";
+  readonly copy: IdentifiedCopy;
   /** It has accepted an epoch. */
   readonly hasPromised: boolean;
   /** It has taken a leader's epoch, or votes after an accepted loss. Otherwise it is new, seeded, or has lost its volume. */
@@ -52,34 +54,12 @@ interface ReportsEpochs extends Basics {
   readonly joined: readonly number[];
   /** It has no later txn than this, and has promised no later epoch. */
   readonly zxidBound: Zxid;
-}
-
-interface Vivarium01 extends ReportsEpochs {
-  readonly kind: "vivarium-0.1";
-}
-
-interface ReportsData extends ReportsEpochs {
   /** It has `recoverFromBestCopy`. */
   readonly recoversUnattended: boolean;
-  readonly command: Command | undefined;
+  /** The copy that the operator has named to it with `accept-loss`. */
+  readonly command: CopyName | undefined;
   /** The id of the span (storage/member/lineage.ts) in which it serves a history with txns. */
   readonly servedSpanId: number | undefined;
-}
-
-interface Vivarium02 extends ReportsData {
-  readonly kind: "vivarium-0.2";
-}
-
-/** From 0.3.0 on, a server also says which ensemble its data is of. */
-export interface Vivarium extends ReportsData {
-  readonly kind: "vivarium";
-  readonly copy: IdentifiedCopy;
-}
-
-/** The copy that the operator has named to a member with `accept-loss`. 0.2.0 names no ensemble. */
-export interface Command {
-  readonly zxid: Zxid;
-  readonly ensemble: number | undefined;
 }
 
 /** In the order of `PeerState`. */
@@ -87,7 +67,7 @@ const ROLES = ["looking", "following", "leading", "observing"] as const;
 
 export function decodePeer(id: number, n: Notification): Peer {
   const { leader, zxid, round, peerEpoch, config, report } = n;
-  const lastZxid = report?.standing?.lastZxid ?? zxid;
+  const lastZxid = report?.standing.lastZxid ?? zxid;
   const ballot: Ballot = {
     role: ROLES[n.state],
     vote: { leader, zxid, round, peerEpoch },
@@ -98,6 +78,7 @@ export function decodePeer(id: number, n: Notification): Peer {
     showsHistory: Math.max(zxid, peerEpoch, lastZxid, report?.currentEpoch ?? 0) > 0,
     config,
   };
+  // The object is completed in place, because V8 makes a slow object of a spread here.
   return Object.assign(decodeServer(id, n), ballot);
 }
 
@@ -107,68 +88,40 @@ export function decodeProvenance(n: Notification | undefined): Provenance {
   return { isGivenUp: standing?.isGivenUp === true, ensemble: standing?.ensemble };
 }
 
-/** This member as the others see it. */
-export function decodeSelf(id: number, report: OwnReport): Vivarium {
-  return decodeVivarium(id, report, report.standing, report.standing.ensemble);
-}
-
-/** Whether the server says how far its own data goes. */
-export function describesData<S extends Server>(server: S): server is S & (Vivarium02 | Vivarium) {
-  return server.kind === "vivarium" || server.kind === "vivarium-0.2";
-}
-
-// Objects are completed in place, because V8 makes a slow object of each spread here.
-
 function decodeServer(id: number, n: Notification): Server {
   const { report, peerEpoch } = n;
-  if (report === undefined)
-    return { kind: "apache", id, acceptedEpoch: peerEpoch, currentEpoch: peerEpoch, copy: copyInVote(id, n) };
-  const { standing } = report;
-  if (standing === undefined)
-    return Object.assign(decodeEpochs(report, copyInVote(id, n)), { kind: "vivarium-0.1" } as const);
-  if (standing.ensemble === undefined)
-    return Object.assign(decodeData(id, report, standing), { kind: "vivarium-0.2" } as const);
-  return decodeVivarium(id, report, standing, standing.ensemble);
+  if (report !== undefined) return decodeReport(id, report);
+  return { kind: "apache", id, acceptedEpoch: peerEpoch, currentEpoch: peerEpoch, copy: copyInVote(id, n) };
 }
 
-function decodeVivarium(id: number, report: MemberReport, standing: Standing, ensemble: EnsembleReport): Vivarium {
-  const server = decodeData(id, report, standing);
-  const copy = Object.assign(server.copy, { ensemble });
-  return Object.assign(server, { kind: "vivarium", copy } as const);
-}
-
-function decodeData(id: number, report: MemberReport, standing: Standing): ReportsData {
-  const { recoversUnattended, acceptsLossAfter, servedSpanId, ensemble } = standing;
-  return Object.assign(decodeEpochs(report, copyInReport(id, report, standing)), {
-    recoversUnattended,
-    command: acceptsLossAfter < 0 ? undefined : { zxid: acceptsLossAfter, ensemble: ensemble?.acceptedId },
-    servedSpanId: servedSpanId === 0 ? undefined : servedSpanId,
-  });
-}
-
-function decodeEpochs({ acceptedEpoch, currentEpoch, joined, standing }: MemberReport, copy: Copy): ReportsEpochs {
-  // A server that does not say how far its data goes may have all of its epoch.
-  const lastZxid = standing?.lastZxid ?? packZxid(acceptedEpoch + 1, 0) - 1;
+/** Given its own report, a member sees itself as the others do. */
+export function decodeReport(id: number, report: MemberReport): Vivarium {
+  const { acceptedEpoch, currentEpoch, joined } = report;
+  const { lastZxid, recoversUnattended, acceptsLossAfter, servedSpanId, ensemble } = report.standing;
   return {
-    id: copy.id,
+    kind: "vivarium",
+    id,
     acceptedEpoch,
     currentEpoch,
-    copy,
+    copy: copyInReport(id, report),
     hasPromised: acceptedEpoch > 0,
     hasAdopted: currentEpoch > 0,
     joined,
     zxidBound: Math.max(packZxid(acceptedEpoch, 0), lastZxid) as Zxid,
+    recoversUnattended,
+    command: acceptsLossAfter < 0 ? undefined : { zxid: acceptsLossAfter, ensemble: ensemble.acceptedId },
+    servedSpanId: servedSpanId === 0 ? undefined : servedSpanId,
   };
 }
 
-function copyInReport(id: number, { currentEpoch }: MemberReport, standing: Standing): Copy {
-  const { lastZxid, lacksHistory, isGivenUp, missingLogs } = standing;
+function copyInReport(id: number, { currentEpoch, standing }: MemberReport): IdentifiedCopy {
+  const { lastZxid, lacksHistory, isGivenUp, ensemble, missingLogs } = standing;
   return {
     id,
     isIntact: !lacksHistory,
     isGivenUp,
     isSeeded: currentEpoch === 0 && lastZxid > 0,
-    ensemble: undefined,
+    ensemble,
     epoch: Math.max(epochOf(lastZxid), lacksHistory ? 0 : currentEpoch),
     zxid: lastZxid,
     missingLogs: missingLogs && {
@@ -187,7 +140,7 @@ function copyInVote(id: number, { leader, zxid, peerEpoch }: Notification): Copy
 
 /** The copy of a server that has lost its volume, although it may not know yet. */
 export function copyAfterLostVolume(server: Server): Copy {
-  return describesData(server) ? { ...server.copy, isIntact: false } : unknownCopy(server.id);
+  return server.kind === "vivarium" ? { ...server.copy, isIntact: false } : unknownCopy(server.id);
 }
 
 function unknownCopy(id: number): Copy {

@@ -11,8 +11,9 @@ import { areForeign, canLead, holdsData, idsOf, isIdentified } from "./copies.ts
 import { reportOf } from "./own-report.ts";
 import type { Member } from "./own-state.ts";
 import { assertPossible } from "./own-state.ts";
-import type { Command, Peer, Server, Vivarium } from "./peers.ts";
-import { copyAfterLostVolume, decodeSelf, describesData } from "./peers.ts";
+import type { CopyName } from "../loss-request.ts";
+import type { Peer, Server, Vivarium } from "./peers.ts";
+import { copyAfterLostVolume, decodeReport } from "./peers.ts";
 import type { WaitFacts } from "./waits.ts";
 
 export interface Heard {
@@ -54,7 +55,7 @@ export class Situation implements WaitFacts {
     const { view } = member;
     this.member = member;
     this.view = view;
-    this.self = decodeSelf(view.myId, reportOf(member));
+    this.self = decodeReport(view.myId, reportOf(member));
     this.heard = heard;
     this.peers = heard.map(({ peer }) => peer);
     this.connectedPeers = heard.filter((one) => one.isConnected && view.has(one.peer.id)).map(({ peer }) => peer);
@@ -114,13 +115,13 @@ export class Situation implements WaitFacts {
   }
 
   /** What the operator has named with `accept-loss`, on any of the {@link servers}. */
-  get commands(): Command[] {
-    return this.servers.filter(describesData).flatMap(({ command }) => command ?? []);
+  get commands(): CopyName[] {
+    return this.servers.filter((server) => server.kind === "vivarium").flatMap(({ command }) => command ?? []);
   }
 
   /** Some member has `recoverFromBestCopy`, and every voter is present. */
   get mayRecoverUnattended(): boolean {
-    const hasSetting = this.servers.some((server) => describesData(server) && server.recoversUnattended);
+    const hasSetting = this.servers.some((server) => server.kind === "vivarium" && server.recoversUnattended);
     return hasSetting && this.voterCopies.length === this.view.voters().length;
   }
 
@@ -175,7 +176,7 @@ export class Situation implements WaitFacts {
     // A stored wait shows that a quorum was heard before.
     if (stored === undefined && !view.containsQuorum(idsOf(adopted))) return undefined;
     const latest = Math.max(...adopted.map(({ zxidBound }) => zxidBound));
-    const replaced = voters.filter((voter) => describesData(voter) && this.hasLostVolume(voter));
+    const replaced = voters.filter((voter) => this.hasLostVolume(voter));
     return replaced.find(({ copy }) => !copy.isGivenUp && copy.zxid > latest)?.id;
   }
 
@@ -229,11 +230,11 @@ export class Situation implements WaitFacts {
   }
 
   get #servingQuorum(): ServingQuorum | undefined {
-    const voters = this.#connectedVoters.filter(describesData);
+    const voters = this.#connectedVoters.filter((voter) => voter.kind === "vivarium");
     for (const { servedSpanId: spanId, currentEpoch: epoch } of voters) {
       const serving = voters.filter(({ servedSpanId }) => servedSpanId === spanId);
       if (spanId === undefined || !this.view.containsQuorum(idsOf(serving))) continue;
-      const identity = serving.map(({ copy }) => copy.ensemble).find((one) => one !== undefined && one.id > 0);
+      const identity = serving.map(({ copy }) => copy.ensemble).find(({ id }) => id > 0);
       return { epoch, spanId, identity };
     }
     return undefined;

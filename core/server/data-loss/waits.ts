@@ -99,7 +99,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     kind: "repair",
     says: "is below one that this server has accepted",
     cause:
-      "The leader runs Apache or a release before 0.3.0, in an earlier epoch than the member's. The member's data may win the next election.",
+      "The leader runs Apache, in an earlier epoch than the member's. The member's data may win the next election.",
     wayOut: `Compare. Then [empty](${linkTo("emptyMember")}) the member, and start it.`,
     applies: ({ isLeaderOutdated }) => isLeaderOutdated,
   },

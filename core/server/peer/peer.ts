@@ -30,7 +30,6 @@ import type { Contacts } from "../../quorum/contacts.ts";
 import { describeRefusals, withRefusals } from "../contact-messages.ts";
 import { PeerElectionHost } from "./election-host.ts";
 import { PeerEvents } from "./events.ts";
-import type { PeerHosts } from "./lifecycle.ts";
 import { PeerLifecycle } from "./lifecycle.ts";
 import { PeerParts } from "./parts.ts";
 import { PeerRoleHost } from "./role-host.ts";
@@ -46,7 +45,7 @@ export interface PeerOptions {
   readonly planted?: Bugs;
 }
 
-export class PeerActor implements Actor, PortServer {
+export class Peer implements Actor, PortServer {
   readonly config: ServerConfig;
   readonly myId: number;
   readonly ensemble: EnsembleConfig;
@@ -69,14 +68,9 @@ export class PeerActor implements Actor, PortServer {
     this.#life = new PeerLifecycle(this.#parts, prng, (life) => {
       this.#roleHost = new PeerRoleHost(this.#parts, life);
       this.#electionHost = new PeerElectionHost(this.#parts, life);
-      return this.chooseHosts();
+      return { role: this.#roleHost, election: this.#electionHost };
     });
     this.#events = plantedEvents(this.#parts, this.#life) ?? new PeerEvents(this.#parts, this.#life);
-  }
-
-  /** @internal The objects that the roles and the election will call. */
-  protected chooseHosts(): PeerHosts {
-    return { role: this.#roleHost, election: this.#electionHost };
   }
 
   /** @internal */

@@ -1,12 +1,12 @@
 /**
- * Quorum SASL as a layer around the local {@link PeerActor}, which is unaware of it. The peer learns of an incoming
+ * Quorum SASL as a layer around the local {@link Peer}, which is unaware of it. The peer learns of an incoming
  * connection only after the other server has authenticated, and its bytes on an outgoing one are held until then.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../../actor.ts";
 import { invalid } from "../../base/invalid.ts";
 import { readGreeting } from "../../protocol/election-messages.ts";
 import type { SaslAcceptor, SaslExchange, SaslInitiator, SaslResult } from "../../protocol/sasl.ts";
-import type { PeerActor } from "../peer/peer.ts";
+import type { Peer } from "../peer/peer.ts";
 import { Handshake, NOT_ATTEMPTED } from "./handshake.ts";
 import type { Audit } from "../../verify.ts";
 import { isTlsRecord, USES_TLS } from "../../quorum/contacts.ts";
@@ -59,7 +59,7 @@ function otherEnd({ port, remote, held }: Pending): Pick<ContactRefusal, "to" | 
 }
 
 export class AuthenticatedPeer implements Actor {
-  readonly #peer: PeerActor;
+  readonly #peer: Peer;
   readonly #auth: QuorumAuth;
   readonly #pending = new Map<ConnId, Pending>();
   /** Bytes read ahead on an admitted connection. The peer may pause it before they are delivered. */
@@ -68,15 +68,15 @@ export class AuthenticatedPeer implements Actor {
   #warnedAt: Millis = -Infinity;
   readonly #warnedOf = new Set<string>();
 
-  constructor(peer: PeerActor, auth: QuorumAuth) {
+  constructor(peer: Peer, auth: QuorumAuth) {
     this.#peer = peer;
     this.#auth = auth;
   }
 
-  get database(): PeerActor["database"] {
+  get database(): Peer["database"] {
     return this.#peer.database;
   }
-  get monitor(): PeerActor["monitor"] {
+  get monitor(): Peer["monitor"] {
     return this.#peer.monitor;
   }
 

@@ -1,11 +1,11 @@
 /** What each kind of server has to recover. */
 import type { Mutants } from "../../../core/mutants.ts";
-import { PeerActor } from "../../../core/server/peer/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import type { StepChecker } from "../steps/step-checker.ts";
 import type { WholeState } from "../whole-state.ts";
 import type { Subject } from "./recovery-check.ts";
 import type { StandaloneLog } from "../standalone-log.ts";
-import { StandaloneActor } from "../../../core/server/standalone.ts";
+import { StandaloneServer } from "../../../core/server/standalone.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 
 /** What the specification's Restart allows, with the tree and the sessions of the model. */
@@ -14,10 +14,10 @@ export function memberRecovery(
   states: WholeState,
   mutants: Mutants | undefined,
   report: ReportViolation,
-): Subject<PeerActor> {
+): Subject<Peer> {
   return {
     isStandalone: () => false,
-    boot: (config) => new PeerActor(config, 0, mutants && { mutants }),
+    boot: (config) => new Peer(config, 0, mutants && { mutants }),
     isReplacingHistory: (host) => zab.installing.has(host),
     wrongNode: (peer) => states.wrongNode(peer.database!.tree),
     check(host, peer, did, least) {
@@ -34,10 +34,10 @@ export function standaloneRecovery(
   log: StandaloneLog,
   mutants: Mutants | undefined,
   report: ReportViolation,
-): Subject<StandaloneActor> {
+): Subject<StandaloneServer> {
   return {
     isStandalone: () => true,
-    boot: (config) => new StandaloneActor({ ...config, ensemble: undefined }, 0, mutants && { mutants }),
+    boot: (config) => new StandaloneServer({ ...config, ensemble: undefined }, 0, mutants && { mutants }),
     isReplacingHistory: () => false,
     wrongNode: (server) => log.wrongNode(server.state!.tree),
     check: (_host, server, did, least) => log.checkCopy(server.state!, did, least, report),

@@ -18,7 +18,7 @@
  *   backed up during TRUNC or SNAP.
  */
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
-import type { PeerActor } from "../../../core/server/peer/peer.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import type { Action } from "../../spec/action.ts";
@@ -158,7 +158,7 @@ export class BranchSteps extends ZabSteps implements Observer {
   }
 
   /** The epochs are read anew if the server was salvaging its files, or lowering its epochs. */
-  override beforeRestart(server: Server, peer: PeerActor): void {
+  override beforeRestart(server: Server, peer: Peer): void {
     const { name } = server;
     const { accepted, current } = peer.epochs;
     const isProxy = this.#proxies.has(name);
@@ -173,7 +173,7 @@ export class BranchSteps extends ZabSteps implements Observer {
   }
 
   /** The configurations start anew from the server's if an operator may have chosen those. */
-  override readConfigs(server: Server, { view: { current, lastSeen } }: PeerActor): void {
+  override readConfigs(server: Server, { view: { current, lastSeen } }: Peer): void {
     const { name } = server;
     // Until a joiner activates a configuration, it restarts with its operator's, beside the one that its leader sent.
     const isJoining = current.version === 0 && lastSeen.version > 0;
@@ -212,7 +212,7 @@ export class BranchSteps extends ZabSteps implements Observer {
   }
 
   /** A SNAP of another history may have the zxid that the server had before. */
-  override hasInstalled(server: Server, peer: PeerActor): boolean {
+  override hasInstalled(server: Server, peer: Peer): boolean {
     const { name, link } = server;
     const theirs = link && this.#branches.get(link.term);
     if (link?.install?.how !== "SNAP" || theirs === undefined || theirs === this.state)

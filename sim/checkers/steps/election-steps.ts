@@ -89,7 +89,7 @@ function brokenRule(steps: ZabSteps, server: Server, n: Notification, mayBeOld: 
   const { acceptedEpoch, currentEpoch, standing } = n.report;
   if (acceptedEpoch > server.acceptedEpoch || currentEpoch > server.currentEpoch) return "a report has durable epochs";
   if (acceptedEpoch < (term?.epoch ?? link?.acceptedEpoch ?? 0)) return "a report forgets no promise";
-  if (!server.isLooking || link?.isLogless === true || standing?.lacksHistory !== false) return undefined;
+  if (!server.isLooking || link?.isLogless === true || standing.lacksHistory) return undefined;
   const isTrue = !server.isDamaged && steps.historyOf(standing.lastZxid) === server.history;
   return isTrue ? undefined : "a looking server reports its own history, or that it lacks one";
 }

@@ -14,7 +14,7 @@ import type { DiskRequest } from "../../world/disk/disk.ts";
 import { restoreNotedBy } from "../../workload/admin.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer, mentionAll } from "./zab-steps.ts";
-import type { PeerActor } from "../../../core/server/peer/peer.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import { EpochSteps } from "./epoch-steps.ts";
 import { Steps } from "./steps.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
@@ -94,7 +94,7 @@ export class ServerSteps implements Observer {
   }
 
   /** Checks a server that has started on a copy of the disk of `host`. It need not find the txns after `least`. */
-  checkRestart(host: string, copy: PeerActor, did: Finding, least: number | undefined, report: ReportViolation): void {
+  checkRestart(host: string, copy: Peer, did: Finding, least: number | undefined, report: ReportViolation): void {
     const steps = this.#steps;
     this.#readProposedConfig(host, copy);
     const server = steps.copyOf(host);
@@ -116,7 +116,7 @@ export class ServerSteps implements Observer {
   }
 
   /** The file of a proposed configuration may be all that is left of its txn. */
-  #readProposedConfig(host: string, { ensemble }: PeerActor): void {
+  #readProposedConfig(host: string, { ensemble }: Peer): void {
     const config = readConfig(ensemble.proposedMembers ?? "");
     this.#steps.onSeen(host, config.version, config);
   }
@@ -148,12 +148,12 @@ export class ServerSteps implements Observer {
     this.#noteLoss(server);
   }
 
-  #historyOf({ database }: PeerActor): number | undefined {
+  #historyOf({ database }: Peer): number | undefined {
     const zxid = database!.tree.lastProcessedZxid;
     return zxid < 0 ? undefined : this.#steps.historyOf(zxid);
   }
 
-  #restart(steps: Steps<State>, server: Server, peer: PeerActor, did: Finding | string): void {
+  #restart(steps: Steps<State>, server: Server, peer: Peer, did: Finding | string): void {
     const history = this.#historyOf(peer);
     steps.take(server.name, restart, { server, history }, () => [
       finding`${did} with txns up to ${{ zxid: history! }}`,

@@ -10,7 +10,7 @@ import type { ZabSetup } from "./zab-steps.ts";
 import { ZabSteps } from "./zab-steps.ts";
 import type { DiskTruth } from "../disk-truth.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
-import type { PeerActor } from "../../../core/server/peer/peer.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
 
@@ -64,7 +64,7 @@ export class StepChecker {
   /** For an ensemble without SASL between its servers, which have not started. `disks` must be listening already. */
   static attach(ensemble: Ensemble, disks: DiskTruth, report: ReportStep): void {
     const { names, voters, world } = ensemble;
-    const peerOf = (host: string): PeerActor | undefined => ensemble.host(host).actor as PeerActor | undefined;
+    const peerOf = (host: string): Peer | undefined => ensemble.host(host).actor as Peer | undefined;
     const firstCounter = ensemble.configOf(names[0]!, world.host(names[0]!).disk).ensemble!.initialCounter;
     const checker = new StepChecker(
       { names, voters: majorityOf(voters), firstCounter, disks, peerOf, ...clocksOf(() => world) },

@@ -5,7 +5,7 @@ import { Reader } from "../../../core/jute/reader.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { readTxnHeader } from "../../../core/protocol/txns.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
-import type { PeerActor } from "../../../core/server/peer/peer.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import { nameOf } from "../../base/names.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
@@ -37,7 +37,7 @@ export interface ZabSetup {
   readonly now: () => Micros;
   readonly wallOf: (host: string) => number;
   /** The running server. Only its tree's zxid, its settings and its configurations are read. */
-  readonly peerOf: (host: string) => PeerActor | undefined;
+  readonly peerOf: (host: string) => Peer | undefined;
 }
 
 export class ZabSteps extends Steps<State> {
@@ -78,10 +78,10 @@ export class ZabSteps extends Steps<State> {
   enter(_actor: Server | Term): void {}
 
   /** The next step reads the configurations of `peer`. */
-  readConfigs(_server: Server, _peer: PeerActor): void {}
+  readConfigs(_server: Server, _peer: Peer): void {}
 
   /** The next step is the Restart of `_peer`. */
-  beforeRestart(_server: Server, _peer: PeerActor): void {}
+  beforeRestart(_server: Server, _peer: Peer): void {}
 
   /** The variables of a server that starts on a copy of the disk of `host`. */
   copyOf(host: string): Server {
@@ -102,7 +102,7 @@ export class ZabSteps extends Steps<State> {
   }
 
   /** The history in the server's tree; -1 if it has none. */
-  applied(host: string, peer: PeerActor | undefined = this.setup.peerOf(host), state: State = this.state): number {
+  applied(host: string, peer: Peer | undefined = this.setup.peerOf(host), state: State = this.state): number {
     const zxid = peer?.database?.tree.lastProcessedZxid ?? -1;
     return zxid < 0 ? -1 : this.historyOf(zxid, state);
   }
@@ -210,7 +210,7 @@ export class ZabSteps extends Steps<State> {
   }
 
   /** The server's link is over. Its tree shows whether it carried out a TRUNC or SNAP. */
-  endInstall(server: Server, peer: PeerActor): void {
+  endInstall(server: Server, peer: Peer): void {
     if (this.installing.delete(server.name) && this.hasInstalled(server, peer)) this.install(server);
   }
 
@@ -219,7 +219,7 @@ export class ZabSteps extends Steps<State> {
     install.effect!({ link: link!.learner === learner ? link! : { ...link!, learner }, isDurable: true }, this.state);
   }
 
-  hasInstalled({ name, link, history: before, isDamaged }: Server, peer: PeerActor): boolean {
+  hasInstalled({ name, link, history: before, isDamaged }: Server, peer: Peer): boolean {
     const history = this.applied(name, peer);
     if (link?.install === undefined || (history === before && !isDamaged)) return false;
     const { how, zxid } = link.install;

@@ -2,8 +2,8 @@
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import type { Mutants } from "../../../core/mutants.ts";
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
-import { PeerActor } from "../../../core/server/peer/peer.ts";
-import type { StandaloneActor } from "../../../core/server/standalone.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
+import { StandaloneServer } from "../../../core/server/standalone.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { nameOf } from "../../base/names.ts";
 import type { Disk } from "../../world/disk/disk.ts";
@@ -16,8 +16,6 @@ import type { Scenario } from "../../scenario/scenario.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 import { serverOptionsOf } from "../shared.ts";
-import type { ServerClasses } from "../server-classes.ts";
-import { serverClassesOf } from "../server-classes.ts";
 import type { RunOptions } from "../report.ts";
 
 const RESTART_MICROS = 20_000;
@@ -27,8 +25,7 @@ export class Deployment {
   /** The servers that the operator has started and not stopped. */
   readonly started: Set<string> = new Set();
   /** The latest process of each server. It stays here after it has ended. */
-  readonly processes: Map<string, PeerActor | StandaloneActor> = new Map();
-  readonly #classes: ServerClasses;
+  readonly processes: Map<string, Peer | StandaloneServer> = new Map();
   readonly #mutants: Mutants | undefined;
   readonly #clones: readonly string[];
   readonly #members = new Map<string, readonly string[]>();
@@ -39,7 +36,6 @@ export class Deployment {
   constructor(scenario: Scenario, options: RunOptions, listeners: readonly Observer[], report: ReportViolation) {
     this.#clones = scenario.procedure!.clones ?? [];
     this.#mutants = options.mutants;
-    this.#classes = serverClassesOf(options);
     this.ensemble = new Ensemble({
       ...serverOptionsOf(scenario, []),
       listeners,
@@ -87,11 +83,11 @@ export class Deployment {
 
   configOf(server: string): ServerConfig | undefined {
     const actor = this.processes.get(server);
-    return actor instanceof PeerActor ? actor.config : actor?.state?.config;
+    return actor instanceof Peer ? actor.config : actor?.state?.config;
   }
 
   statusOf(server: string): ServerStatus | undefined {
-    return (this.ensemble.host(server).actor as PeerActor | StandaloneActor | undefined)?.monitor.status();
+    return (this.ensemble.host(server).actor as Peer | StandaloneServer | undefined)?.monitor.status();
   }
 
   /** The servers' trees, if all serve in one epoch and have the same txns on disk. `withLeader`: so must their leader. */
@@ -103,7 +99,7 @@ export class Deployment {
       const { state, mode } = this.statusOf(server) ?? {};
       if (state === undefined || mode === "read-only") return undefined;
       const { actor } = this.ensemble.host(server);
-      if (actor instanceof PeerActor && (actor.roleHost.log.unsynced || actor.roleHost.log.syncing)) return undefined;
+      if (actor instanceof Peer && (actor.roleHost.log.unsynced || actor.roleHost.log.syncing)) return undefined;
       if (mode === "leader" || mode === "standalone") leaders++;
       positions.add(`${this.ensemble.roles.of(server).epoch} ${state.tree.shownZxid}`);
       trees.set(server, state.tree);
@@ -121,18 +117,18 @@ export class Deployment {
   }
 
   /** A process of `host` on `disk`, which is its own or a copy. */
-  boot(given: ServerConfig, seed: number, host: string, disk: Disk): PeerActor | StandaloneActor {
+  boot(given: ServerConfig, seed: number, host: string, disk: Disk): Peer | StandaloneServer {
     // H1 looks for acknowledged writes in the kept files, so no purge may remove those.
     const common = { ...given, keptSizeLimit: Infinity };
     const members = this.#members.get(host)!;
     const serverId = this.idOf(host);
     const options = this.#mutants && { mutants: this.#mutants };
     if (members.length === 1 && common.ensemble!.standaloneEnabled)
-      return new this.#classes.Standalone({ ...common, serverId, ensemble: undefined }, seed, options);
+      return new StandaloneServer({ ...common, serverId, ensemble: undefined }, seed, options);
     const lines = members.map((member) => this.lineOf(member, !this.#observers.get(host)!.includes(member))).join("\n");
     const written = { ...common.ensemble!, members: lines, proposedMembers: undefined };
     this.#written.set(host, written);
     const ensemble = common.reconfigEnabled ? configOnDisk(disk, serverId, written) : written;
-    return new this.#classes.Member({ ...common, serverId, ensemble }, seed, options);
+    return new Peer({ ...common, serverId, ensemble }, seed, options);
   }
 }

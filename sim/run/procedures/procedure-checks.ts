@@ -1,6 +1,6 @@
 /** Checks the steps of a procedure's servers against the specification, and tries recovery on copies of their disks. */
-import { PeerActor } from "../../../core/server/peer/peer.ts";
-import { StandaloneActor } from "../../../core/server/standalone.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
+import { StandaloneServer } from "../../../core/server/standalone.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import { AcceptedLosses } from "../../checkers/accepted-losses.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
@@ -25,7 +25,7 @@ import { finding } from "../../base/finding.ts";
 /** The sum of the counts in `uncheckedSteps`. */
 export const UNCHECKED_PREMISE = "unchecked steps";
 
-type Process = PeerActor | StandaloneActor;
+type Process = Peer | StandaloneServer;
 
 interface Backup {
   readonly branch: Branch;
@@ -60,7 +60,7 @@ export class ProcedureChecks {
         firstCounter: scenario.ensemble.initialCounter ?? 0,
         disks,
         ...clocksOf(() => world),
-        peerOf: (host) => processes.get(host) as PeerActor | undefined,
+        peerOf: (host) => processes.get(host) as Peer | undefined,
         nameOf: (id, host) => deployment.nameOf(id, host),
         isStandalone: this.#isStandalone,
       },
@@ -69,7 +69,7 @@ export class ProcedureChecks {
     const servers = (this.#servers = new ServerSteps(zab));
     const serverOf = (host: string) => {
       const process = processes.get(host);
-      if (process instanceof StandaloneActor) return process.state;
+      if (process instanceof StandaloneServer) return process.state;
       return process?.database && { tree: process.database.tree, config: process.config };
     };
     this.#sessions = new SessionSteps(
@@ -96,7 +96,7 @@ export class ProcedureChecks {
       recoverFromBestCopy: scenario.ensemble.recoverFromBestCopy === true,
       disks,
       electoratesOf(host) {
-        const { current, lastSeen } = (processes.get(host) as PeerActor).view;
+        const { current, lastSeen } = (processes.get(host) as Peer).view;
         return [current, lastSeen].map(({ voters }) => majorityOf(voters.map((id) => deployment.nameOf(id, host))));
       },
       report: verdict.report,
@@ -178,7 +178,7 @@ export class ProcedureChecks {
     this.#damaged.add(server);
   }
 
-  readonly #isStandalone = (host: string): boolean => this.#deployment.processes.get(host) instanceof StandaloneActor;
+  readonly #isStandalone = (host: string): boolean => this.#deployment.processes.get(host) instanceof StandaloneServer;
 
   #subject(): Subject<Process> {
     const zab = this.#zab;
@@ -195,7 +195,7 @@ export class ProcedureChecks {
         const { tree, sessions } = databaseOf(copy)!;
         const zxid = tree.lastProcessedZxid;
         const found = finding`${{ server: host }} ${did} at ${{ zxid }}`;
-        if (copy instanceof PeerActor) {
+        if (copy instanceof Peer) {
           this.#servers.checkRestart(host, copy, did, least, report);
           // A snapshot may be ahead of the log, until a leader has sent the rest.
           if (zxid < 0 || zab.setup.disks.mayBeFuzzy(host, zxid)) return;
@@ -214,5 +214,5 @@ export class ProcedureChecks {
 }
 
 function databaseOf(process: Process): ServerDatabase | undefined {
-  return process instanceof PeerActor ? process.database : process.state;
+  return process instanceof Peer ? process.database : process.state;
 }

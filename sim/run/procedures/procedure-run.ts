@@ -1,7 +1,7 @@
 /** The state of one simulated run of an operator's procedure: its servers, clients, checkers and verdict. */
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import type { PeerActor } from "../../../core/server/peer/peer.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import type { Waiting } from "../../../core/server/data-loss/wait-messages.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
@@ -90,7 +90,7 @@ export class ProcedureRun {
       onSynced: (host) => void this.seeded.delete(host),
       onRole: (host, role, epoch) => {
         if (role !== "leading" || epoch > 0) return;
-        const isEmpty = (this.world.host(host).actor as PeerActor).electionHost.lastZxid() === 0;
+        const isEmpty = (this.world.host(host).actor as Peer).electionHost.lastZxid() === 0;
         this.hasTwoEnsembles ||= this.seeded.has(host) || (isEmpty && this.histories.acknowledged.size > 0);
       },
     };

@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import path from "node:path";
-import type { AnyModel } from "../../../check/index.ts";
-import { findOrder, guessModel, MODELS, readHistory, register } from "../../../check/index.ts";
+import type { AnyModel } from "../../../check/models/table.ts";
+import { findOrder, readHistory, register } from "../../../check/index.ts";
+import { guessModel, MODELS } from "../../../check/models/table.ts";
 import { whole } from "../../../cli/options/integer.ts";
 import type { Campaign } from "../runner.ts";
 import { range, workersOption } from "../runner.ts";

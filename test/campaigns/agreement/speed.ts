@@ -1,6 +1,7 @@
 /** Measures the CPU time of the linearizability checkers. */
 import { Prng } from "../../../core/base/prng.ts";
-import type { AnyModel, History, Operation, RegisterInput, RegisterOutput } from "../../../check/index.ts";
+import type { AnyModel } from "../../../check/models/table.ts";
+import type { History, Operation, RegisterInput, RegisterOutput } from "../../../check/index.ts";
 import { findOrder, verifyOrder } from "../../../check/index.ts";
 
 export interface Size {

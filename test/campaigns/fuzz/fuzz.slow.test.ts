@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Actor, Context } from "../../../core/actor.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import type { StandaloneServer } from "../../../core/server/exported/standalone.ts";
+import type { StandaloneServer } from "../../../core/server/standalone.ts";
 import { NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import type { SessionId } from "../../../core/base/ids.ts";

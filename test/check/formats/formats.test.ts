@@ -2,7 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { History, Operation } from "../../../check/index.ts";
-import { findOrder, FormatError, guessModel, MODELS, readHistory, writeEdn, writeJson } from "../../../check/index.ts";
+import { findOrder, FormatError, readHistory, writeEdn, writeJson } from "../../../check/index.ts";
+import { guessModel, MODELS } from "../../../check/models/table.ts";
 
 /** A history without its line numbers. */
 function operationsIn(text: string): readonly Operation[] {

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { findOrder, MODELS, verifyOrder, withInitial, zookeeper } from "../../../check/index.ts";
+import { findOrder, verifyOrder, withInitial, zookeeper } from "../../../check/index.ts";
+import { MODELS } from "../../../check/models/table.ts";
 
 const inTurn = (calls) => ({
   operations: calls.map(([input, output], i) => ({

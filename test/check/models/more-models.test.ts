@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MutexInput, Operation } from "../../../check/index.ts";
-import { findInvalidOperation, findOrder, guessModel, MODELS, mutex, readHistory } from "../../../check/index.ts";
-import { writeEdn } from "../../../check/index.ts";
+import { findInvalidOperation, guessModel, MODELS } from "../../../check/models/table.ts";
+import { findOrder, mutex, readHistory, writeEdn } from "../../../check/index.ts";
 import { findIgnored } from "../../../check/models/unchecked.ts";
 
 /** The inferred model, and its error or verdict. */

@@ -8,7 +8,7 @@ import type { ZooKeeperError } from "../../../core/client/errors.ts";
 import { create, getChildren2, getData, remove, setData } from "../../../core/client/operations.ts";
 import type { Operation } from "../../../core/client/operations.ts";
 import { Repeater } from "../../../core/client/repeating.ts";
-import { Peer } from "../../../core/server/exported/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import type { EnsembleOptions } from "../../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../../sim/index.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import { ZooKeeper } from "../../../core/client/zookeeper.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { StandaloneServer } from "../../../core/server/exported/standalone.ts";
+import { StandaloneServer } from "../../../core/server/standalone.ts";
 import { Simulator } from "../../../sim/index.ts";
 
 const SERVER = "server:2181" as Address;

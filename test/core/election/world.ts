@@ -2,7 +2,7 @@
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
-import { Peer } from "../../../core/server/exported/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import { nameOf } from "../../../sim/base/names.ts";
 

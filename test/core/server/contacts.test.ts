@@ -51,14 +51,6 @@ test("a host name that does not resolve is in the reason", () => {
   expect(waitOf(bench).reason).toContain("the host name of server 2 does not resolve");
 });
 
-test("a host that reports to Peer.logins, as in 0.6.0, reaches the reason", () => {
-  const bench = emptied("1 2 3");
-  bench.member.logins.onReached("h2:3888", "unknown CA");
-  expect(waitOf(bench).reason).toContain("server 2 failed in the TLS handshake (unknown CA)");
-  bench.member.logins.onUnreachable("h2:3888");
-  expect(waitOf(bench).reason).toMatch(/^no answer from servers 2, 3/);
-});
-
 test("a duplicate myid leaves the advice of a wait alone if no voter is absent", () => {
   const bench = emptied("1 2 3");
   bench.accept(undefined, "election").send(greeting(1));

@@ -13,7 +13,7 @@ import {
 import { writeMultiReadRequest } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { writePathRequest } from "../../../core/protocol/requests.ts";
-import { StandaloneServer } from "../../../core/server/exported/standalone.ts";
+import { StandaloneServer } from "../../../core/server/standalone.ts";
 import { address, Simulator } from "../../../sim/index.ts";
 import { idle } from "../../../core/own-actor.ts";
 import { connectFrame, isEvent, RawClient, readBody, requestFrame, setDataBody } from "../../support/raw-client.ts";

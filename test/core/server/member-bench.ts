@@ -6,7 +6,7 @@ import { Reader } from "../../../core/jute/reader.ts";
 import * as wire from "../../../core/protocol/election-messages.ts";
 import * as zab from "../../../core/protocol/quorum-packets.ts";
 import { ACCEPT_LOSS_ANSWER, ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
-import { Peer } from "../../../core/server/exported/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { lineageWith } from "../../support/lineages.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { Inbox } from "../../support/inbox.ts";
@@ -60,7 +60,7 @@ export class MemberBench extends ServerBench {
     this.boot("1").pass(500);
     const client = new RawClient(this);
     for (const path of paths) client.created(path);
-    const [{ spans }, disk] = [this.member.lineage, new MemoryDisk()];
+    const [{ spans }, disk] = [this.member.roleHost.lineage, new MemoryDisk()];
     runJob(disk, (io) => lineageWith({ spans, identity: OURS }).write(io));
     for (const name of disk.names()) this.write(name, disk.read(name));
     return this.put("joinedMembers", "1 2 3");

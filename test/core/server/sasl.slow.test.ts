@@ -9,7 +9,7 @@ import { CREATOR_ALL_ACL } from "../../../core/protocol/data.ts";
 import { acceptDigest, DigestService, initiateDigest } from "../../../core/protocol/digest-md5.ts";
 import { STEP_PENDING } from "../../../core/protocol/sasl.ts";
 import type { SaslExchange } from "../../../core/protocol/sasl.ts";
-import { Peer } from "../../../core/server/exported/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { AuthenticatedPeer } from "../../../core/server/quorum-auth/authenticated-peer.ts";
 import { DIGEST_TOOLS } from "../../../net/sasl/digest-tools.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";

@@ -6,7 +6,7 @@ import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import type { ConnectRequest } from "../../../core/protocol/headers.ts";
 import { readMultiResponse, writeMultiRequest } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { Peer } from "../../../core/server/exported/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../../sim/index.ts";
 import type { ProbeConnection } from "../../../sim/probes/connection.ts";

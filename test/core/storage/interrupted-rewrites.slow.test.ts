@@ -9,6 +9,7 @@ import { NO_BUGS } from "../../../core/mutants.ts";
 import { listHistory } from "../../../core/storage/disk/listing.ts";
 import { TxnLog } from "../../../core/storage/log/txn-log.ts";
 import { readHistory } from "../../../core/storage/startup/history-reading.ts";
+import { LAST_RELEASE } from "../../compat/release.ts";
 import { removeDirectory } from "../../interop/support/processes.ts";
 import { buildRelease } from "../../interop/support/release.ts";
 import { runJob } from "../../support/disk-jobs.ts";
@@ -17,15 +18,14 @@ import { SimStorage } from "../../support/sim-storage.ts";
 import { HistoryWriter, recover, zxidsIn } from "../../support/storage-history.ts";
 import { crashStates, MEMBER, REWRITES } from "./rewrites.ts";
 
-const LAST_RELEASE = "3fb99553";
 const REFUSED = "refused";
 
 let release;
 beforeAll(async () => {
-  const checkout = path.join(buildRelease(LAST_RELEASE), "../../..");
+  const checkout = path.join(buildRelease(LAST_RELEASE.commit), "../../..");
   const storage = path.join(checkout, "dist/core/storage");
   const load = (file) => import(pathToFileURL(path.join(storage, file)).href);
-  release = { ...(await load("recovery.js")), ...(await load("disk-runner.js")) };
+  release = { ...(await load("startup/recovery.js")), ...(await load("disk/disk-runner.js")) };
   return () => removeDirectory(checkout);
 });
 

@@ -343,7 +343,7 @@ test.each<[string, number, Partial<JoinOptions>, object]>([
   ["a reconfiguration is in progress", 1, OURS, { lastSeen: configOf([1, 2, 3], [], "version=1") }],
   ["server 9 has no vote", 9, OURS, {}],
   ["server 1 has no vote", 1, OURS, { current: WEIGHTLESS, lastSeen: WEIGHTLESS }],
-  ["server 2 runs Apache ZooKeeper or an earlier release", 1, {}, {}],
+  ["server 2 runs Apache ZooKeeper", 1, {}, {}],
 ])("leader: it refuses to hand over if %s", (reason, id, two, view) => {
   const bench = new LeaderBench().lead();
   bench.join(2, two);

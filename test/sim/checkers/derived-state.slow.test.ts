@@ -8,7 +8,7 @@ import { released, withReleased } from "../../../core/released.ts";
 import { ClientRequests } from "../../../core/server/clients/requests.ts";
 import { ClientSessions } from "../../../core/server/clients/sessions.ts";
 import { ClientTimeouts } from "../../../core/server/clients/timeouts.ts";
-import { PeerActor } from "../../../core/server/peer/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { AclCache } from "../../../core/tree/acl-cache.ts";
 import { NodeTable, VERSION } from "../../../core/tree/node-table.ts";
 import { CursorRegistry } from "../../../core/tree/preorder-cursor.ts";
@@ -74,7 +74,7 @@ test("the audit changes no run", () => {
 });
 
 test("an audit that throws is a violation, and no crash of the run", () => {
-  const throws = around(PeerActor, "verify", () => {
+  const throws = around(Peer, "verify", () => {
     throw new TypeError("no such page");
   });
   expect(violationWith(throws, ENSEMBLE)?.what).toMatch(/its state cannot be read \(TypeError: no such page\)/);

@@ -1,6 +1,6 @@
 /** What the history checkers accept and what they report, each in a minimal run. */
 import { expect, test } from "vitest";
-import type { Peer } from "../../../core/server/exported/peer.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import type { Scenario, Simulator, Violation } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { checkTimeliness } from "../../../sim/checkers/history/timeliness.ts";

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { Code } from "../../../core/protocol/codes.ts";
-import { Peer } from "../../../core/server/exported/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { COMMON_LIMITS, GUARANTEES } from "../../../sim/base/guarantees.ts";
 import { EXCEPTIONS } from "../../../sim/checkers/waivers/exceptions.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";

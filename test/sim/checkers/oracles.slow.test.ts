@@ -7,7 +7,7 @@ import { ServerStats } from "../../../core/pipeline/stats.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { ClientLink } from "../../../core/server/clients/connection.ts";
 import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
-import { PeerActor } from "../../../core/server/peer/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { Repair } from "../../../core/server/repair.ts";
 import { LocalSessions } from "../../../core/session/local-sessions.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
@@ -102,18 +102,14 @@ test.each([
   [
     "L5",
     {},
-    around(PeerActor, "onDeadline", (onDeadline, peer, cx) =>
+    around(Peer, "onDeadline", (onDeadline, peer, cx) =>
       Math.floor(cx.now / 100) === 200 && peer.role?.epoch === 1 ? peer.roleHost.leave(cx, "a bug") : onDeadline(cx),
     ),
   ],
   [
     "L6",
     {},
-    around(
-      PeerActor,
-      "onDeadline",
-      (onDeadline, peer, cx) => (cx.now > 1500 || cx.now > peer.deadline()) && onDeadline(cx),
-    ),
+    around(Peer, "onDeadline", (onDeadline, peer, cx) => (cx.now > 1500 || cx.now > peer.deadline()) && onDeadline(cx)),
   ],
 ])("invariant %s holds on a correct server, and is violated on a buggy one", (invariant, more, plant) => {
   expect(violationWith(plant, scenario({ clients, calmAt: 500, ...more }))).toMatchObject({ invariant });

@@ -4,7 +4,8 @@ import type { MutantName } from "../../../core/mutants.ts";
 import { exploreSeed, scenarioOf } from "../../../sim/explore/explore-seed.ts";
 import { PROCEDURES } from "../../../sim/explore/procedures.ts";
 import { SeedSearch } from "../../../sim/explore/search-seed.ts";
-import { FAST_DISK, readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
+import { FAST_DISK } from "../../../sim/world/disk/disk.ts";
+import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
 import { sample, sized } from "../../support/size.ts";
 
 const SEEDS_EACH = sized(1, 3);

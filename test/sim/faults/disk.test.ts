@@ -1,9 +1,10 @@
 /** What goes wrong with disks, seen by a host that writes a letter every 10 ms and syncs it. */
 import { expect, test } from "vitest";
 import type { Actor, DirectoryName, FileName, Millis } from "../../../core/actor.ts";
-import type { Peer } from "../../../core/server/exported/peer.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
-import { FAST_DISK, Simulator } from "../../../sim/index.ts";
+import { FAST_DISK } from "../../../sim/world/disk/disk.ts";
+import { Simulator } from "../../../sim/index.ts";
 import { idle } from "../../../core/own-actor.ts";
 import { ascii } from "../../support/bytes.ts";
 import { settledEnsemble, ticking } from "../../support/simulated.ts";

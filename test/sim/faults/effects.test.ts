@@ -1,6 +1,7 @@
 /** Each kind of fault reports whether it had an effect. */
 import { expect, test } from "vitest";
-import { FAULT_KINDS, readScenario, runScenario } from "../../../sim/index.ts";
+import { FAULT_KINDS } from "../../../sim/faults/table.ts";
+import { readScenario, runScenario } from "../../../sim/index.ts";
 
 const at = (time, fault) => ({ when: { at: time }, fault });
 const LINK = { from: "server3", to: "server1" };

@@ -1,6 +1,7 @@
 /** A fault may be written in code as docs/reference/faults.md spells it. */
 import { expect, test } from "vitest";
-import { FAULT_KINDS, formatFault, runScenario, scenario } from "../../../sim/index.ts";
+import { FAULT_KINDS } from "../../../sim/faults/table.ts";
+import { formatFault, runScenario, scenario } from "../../../sim/index.ts";
 import { pair } from "../../support/pair.ts";
 import { warningsOf } from "../../support/warnings.ts";
 

@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import type { Actor, FileName } from "../../../core/actor.ts";
 import type { ScheduledFault } from "../../../sim/index.ts";
-import { findDivergence, formatDivergence, formatFault, Simulator, STEADY_CLOCK } from "../../../sim/index.ts";
+import { findDivergence, formatDivergence, formatFault, Simulator } from "../../../sim/index.ts";
+import { STEADY_CLOCK } from "../../../sim/world/host/clock.ts";
 import { idle } from "../../../core/own-actor.ts";
 import { after, during, pair, timesOf } from "../../support/pair.ts";
 import { ascii } from "../../support/bytes.ts";

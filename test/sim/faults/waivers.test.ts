@@ -7,7 +7,7 @@ import { mustHold } from "../../../sim/checkers/waivers/exceptions.ts";
 import type { Stage } from "../../../sim/faults/fault-kind.ts";
 import { drawFaults } from "../../../sim/faults/schedule.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
-import { FAULT_KINDS } from "../../../sim/index.ts";
+import { FAULT_KINDS } from "../../../sim/faults/table.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 
 const VOTERS = ["server1", "server2", "server3"];

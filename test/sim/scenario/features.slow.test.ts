@@ -1,6 +1,6 @@
 /** Optional scenario features, probes, and waivers that follow what happened. */
 import { expect, test } from "vitest";
-import { Peer } from "../../../core/server/exported/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { Forwarding } from "../../../core/zab/learner/forwarding.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { majorityOf } from "../../../sim/ensemble/electorate.ts";

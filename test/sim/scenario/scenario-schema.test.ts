@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { Ajv } from "ajv";
 import { expect, test } from "vitest";
 import { SCENARIOS } from "../../../scenarios/catalogue.ts";
-import { drawScenario, FAULT_KINDS, readScenario, writeScenario } from "../../../sim/index.ts";
+import { drawScenario, readScenario, writeScenario } from "../../../sim/index.ts";
+import { FAULT_KINDS } from "../../../sim/faults/table.ts";
 import { DESCRIPTIONS } from "../../../sim/scenario/descriptions.ts";
 
 const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8");

@@ -5,7 +5,7 @@ import { suggestMutants } from "../../../cli/options/mutants.ts";
 import { replay } from "../../../cli/replay/command.ts";
 import type { MutantName } from "../../../core/mutants.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
-import type { Peer } from "../../../core/server/exported/peer.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
 import { findFailingSeed } from "../../../sim/explore/failure-file.ts";
 import { formatFault } from "../../../sim/faults/table.ts";

@@ -1,6 +1,6 @@
 /** "Causes" ends with the event that broke the rule, and has only the faults that the violation can depend on. */
 import { afterEach, expect, test, vi } from "vitest";
-import { PeerActor } from "../../../core/server/peer/peer.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
@@ -46,7 +46,7 @@ test("the exit of a leader is a cause of another server's wrong step", () => {
 /** server1 reports a wrong timeout for the session of client1, which reads at 300 ms. */
 function withWrongReport(faults) {
   let peer;
-  around(PeerActor, "onReceived", (receive, self, cx, ...rest) => {
+  around(Peer, "onReceived", (receive, self, cx, ...rest) => {
     peer = cx.now >= clockAt(300) ? self : undefined;
     receive(cx, ...rest);
   })();
@@ -124,10 +124,8 @@ test("a spin is reported at its beginning, which is the last cause", () => {
   // From 300 ms to 310 ms, server1 ignores a deadline that it has asked for.
   let isOver = false;
   const isFaulty = (peer) => peer.myId === 1 && !isOver;
-  around(PeerActor, "deadline", (deadline, peer) =>
-    isFaulty(peer) ? Math.min(clockAt(300), deadline()) : deadline(),
-  )();
-  around(PeerActor, "onDeadline", (onDeadline, peer, cx) => {
+  around(Peer, "deadline", (deadline, peer) => (isFaulty(peer) ? Math.min(clockAt(300), deadline()) : deadline()))();
+  around(Peer, "onDeadline", (onDeadline, peer, cx) => {
     isOver ||= cx.now >= clockAt(310);
     if (!isFaulty(peer) || cx.now < clockAt(300)) onDeadline(cx);
   })();

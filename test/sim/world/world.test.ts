@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import { idle } from "../../../core/index.ts";
-import { Ensemble, FAST_DISK, Simulator, STEADY_CLOCK } from "../../../sim/index.ts";
+import { Ensemble, Simulator } from "../../../sim/index.ts";
+import { FAST_DISK } from "../../../sim/world/disk/disk.ts";
+import { STEADY_CLOCK } from "../../../sim/world/host/clock.ts";
 
 /** Two starts of a host, each with its `now`, and the clocks at its deadline 100 ms later. */
 function startsOf(options, hostOptions = {}) {

@@ -99,29 +99,6 @@ test("the line for an assertion covers the messages of all its runs", async () =
   expect(await warningsOf(body, { runs: 60, ...options })).toEqual([]);
 });
 
-const FORMER_ADVICE =
-  "Let it wait longer, or limit outages with faultPeriod. With an explicit faultPeriod, such as faultPeriod: 70000, assertions, properties and unexplained errors count in this outage, and fail the test. With faultPeriod: 3000, the test leaves this outage out.";
-
-test.each([
-  [
-    asserts,
-    "app gave up in an outage of ZooKeeper: AssertionError: too late. That run ended without its final checks.",
-  ],
-  [
-    readsClock(() => Date.now()),
-    'The check "too late" gave up in an outage of ZooKeeper: the condition became true. That run went on.',
-  ],
-])("the entries of intended for the warning of 0.8.0 still match: %#", async (body, message) => {
-  // An entry that silences nothing would have a warning of its own.
-  const intended = [
-    "gave-up",
-    `${message} ${FORMER_ADVICE} [gave-up]`,
-    new RegExp(`^${message}$`),
-    "pass restartAfter",
-  ];
-  expect(await warningsOf(body, { intended })).toEqual([]);
-});
-
 test.each([
   ['a "quote", a \\ and `${x}`', 'a "quote", a \\ and `${x}`'],
   ["expected 66012 to be below 30000.", "expected 31000.25 to be below 30000."],

@@ -46,9 +46,9 @@ test.each([
   ["no copy beside Apache with later txns", {}, [RIVAL, apache(AHEAD + 1)], undefined, "has to name one"],
   ["an absent copy beside Apache", {}, [RIVAL, apache(AHEAD)], "c:0x100000003", "no voter that is present"],
   [
-    "0.2.0 in a later epoch, which abstains",
+    "a damaged voter in a later epoch, which abstains",
     {},
-    [RIVAL, damaged(LAST, { currentEpoch: 2, ensemble: undefined })],
+    [RIVAL, damaged(LAST, { currentEpoch: 2 })],
     "a:0x100000003",
     "taken",
   ],
@@ -65,13 +65,7 @@ test.each([
   ],
   ["Apache beside a seeded voter that is chosen", HELD, [SEEDED, apache(z(1, 1))], "0:0x500000001", "takes no part"],
   ["Apache beside a seeded voter that is given up", HELD, [SEEDED, apache(z(1, 1))], "a:0x100000003", "taken"],
-  [
-    "Apache that is ahead of a seeded voter's rival",
-    HELD,
-    [SEEDED, { ...intact(AHEAD), ensemble: undefined }],
-    "a:0x100000003",
-    "takes no part",
-  ],
+  ["Apache that is ahead of a seeded voter's rival", HELD, [SEEDED, apache(AHEAD)], "a:0x100000003", "takes no part"],
   [
     "Apache that is ahead of data without an identity",
     GIVEN,
@@ -93,15 +87,14 @@ test.each([
   expect(typeof result === "string" ? result : "taken").toContain(answer);
 });
 
-const OF_0_1 = { isOf010: true };
 test.each([
   ["Apache has the best copy", LOST, [apache(AHEAD), damaged(LAST)], "0:0x100000009"],
-  ["0.1.0 is damaged", LOST, [intact(LAST), damaged(AHEAD, OF_0_1)], "a:0x100000003"],
+  ["Apache abstains", LOST, [intact(LAST), damaged(AHEAD, APACHE)], "a:0x100000003"],
   [
-    "0.1.0 was seeded",
+    "a voter was seeded with later txns",
     LOST,
-    [intact(LAST), intact(AHEAD, { ...OF_0_1, currentEpoch: 0, peerEpoch: 1 })],
-    "a:0x100000003",
+    [intact(LAST), intact(AHEAD, { currentEpoch: 0, peerEpoch: 1, ensemble: GIVEN.origin })],
+    "0:0x100000009",
   ],
   [
     "the member is empty without db.autocreate",

@@ -95,12 +95,12 @@ test.each([
 });
 
 test.each([
-  ["0.2.0", { ensemble: undefined }, AHEAD, 2],
-  ["0.2.0, for data that is absent", { ensemble: undefined }, AHEAD + 1, 0],
-  ["this release", { ensemble: { ...NO_DATA, acceptedId: 0xa } }, AHEAD, 2],
-  ["this release, for another ensemble", { ensemble: { ...NO_DATA, acceptedId: 0xb } }, AHEAD, 0],
-])("a request on a member with %s counts here only if the copy is present", (_, fields, acceptsLossAfter, vote) => {
-  expect(emptied().meet(BEST, { ...EMPTIED, ...fields, acceptsLossAfter }).votesFor).toBe(vote);
+  ["the best copy", 0xa, AHEAD, 2],
+  ["data that is absent", 0xa, AHEAD + 1, 0],
+  ["another ensemble", 0xb, AHEAD, 0],
+])("another member's request for %s counts only if the copy is present", (_, acceptedId, acceptsLossAfter, vote) => {
+  const asks = { ...EMPTIED, ensemble: { ...NO_DATA, acceptedId }, acceptsLossAfter };
+  expect(emptied().meet(BEST, asks).votesFor).toBe(vote);
 });
 
 test("a damaged best copy is salvaged by its own member, and gets the others' votes only then", () => {

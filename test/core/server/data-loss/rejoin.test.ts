@@ -16,11 +16,13 @@ import {
   MemberBench,
   membersOf,
   NEW,
+  NO_DATA,
   OURS,
   packet,
   withDamage,
   withData,
 } from "../member-bench.ts";
+import { GIVEN, SEEDED } from "./situations.ts";
 
 const APACHE = { hasReport: false };
 /** Server 2 follows, and server 3 leads. */
@@ -147,7 +149,12 @@ test("an emptied member accepts the highest epoch of the voters, and not that of
 });
 
 test.each([
-  ["a quorum of 0.2.0 with another history", led({ servedSpanId: 77, ensemble: undefined }), [], /epoch 1 is below/],
+  [
+    "a quorum with another history and no identity",
+    led({ servedSpanId: 77, ensemble: { ...OURS, id: 0, beganEmpty: false, spanIds: [] } }),
+    [],
+    /epoch 1 is below/,
+  ],
   ["a leader that will step down for it", led(), ["h3"], /^$/],
 ])(
   "a member that has accepted a later epoch waits only beside a leader that it could harm: %s",
@@ -181,7 +188,6 @@ test.each([
   expect(bench.boot(ids).meet({ ...NEW, joined: [9] }).says.joined).toEqual(joined);
 });
 
-const SEEDED = damaged(z(5, 1), { currentEpoch: 0, ensemble: undefined });
 test.each([
   ["abstains", "was given txns of a later epoch", [SEEDED, intact(LAST)]],
   [
@@ -302,7 +308,7 @@ test("a fork is reported only once it is stored, and outlasts a restart beside a
   bench.boot().meet(intact(z(1, 1), { ...theirs, ...FOR_IT }));
   expect([bench.member.role, bench.member.waiting?.kind]).toEqual([undefined, "ensemble"]);
   // The others have their own volumes again.
-  const ensemble = { ...OURS, spanIds: bench.member.lineage.spans.map(({ id }) => id) };
+  const ensemble = { ...OURS, spanIds: bench.member.roleHost.lineage.spans.map(({ id }) => id) };
   expect(bench.boot().meet(intact(z(1, 1), { ...FOR_IT, ensemble })).member.role?.kind).toBe("leading");
 });
 
@@ -324,7 +330,7 @@ test.each([
   ["its own", true],
 ])("a member that was down during the choice gives its history up only if the leader lacks it: %s data", (_, isOwn) => {
   const bench = withData().meet(SEEDED, intact(LAST)).boot();
-  const spanIds = [...(isOwn ? bench.member.lineage.spans.map(({ id }) => id) : []), 77];
+  const spanIds = [...(isOwn ? bench.member.roleHost.lineage.spans.map(({ id }) => id) : []), 77];
   expect(
     bench.meet(...led({ currentEpoch: 1005, ensemble: { ...OURS, id: 9, beganEmpty: false, spanIds } })).says.isGivenUp,
   ).toBe(!isOwn);
@@ -339,7 +345,7 @@ test.each([
   (_, ids, joined, hasData) => {
     const bench = new MemberBench().withData().put("joinedMembers", joined);
     for (const name of bench.names()) if (/\/(log|snapshot)\./.test(name)) bench.delete(name);
-    expect(bench.boot(ids).member.report().standing.ensemble.hasData).toBe(hasData);
+    expect(bench.boot(ids).member.electionHost.report().standing.ensemble.hasData).toBe(hasData);
   },
 );
 
@@ -371,15 +377,20 @@ test("a damaged member that is the only one exits", () => expect(withDamage("1")
 
 const inRepair = (start) => () => start().put("rewriting", REPAIR_REQUESTED).boot();
 const promising = () => withDamage().put("acceptedEpoch", "50000").boot();
-const CHOICE_OF_0_2 = { ...EMPTIED, ensemble: undefined, acceptsLossAfter: AHEAD };
+const CHOICE = { ...EMPTIED, ensemble: { ...NO_DATA, acceptedId: OURS.id }, acceptsLossAfter: AHEAD };
 const CHOICE_OF_SEEDED = intact(LAST, { acceptsLossAfter: z(5, 1) });
 test.each([
   ["its last txn after a restart in a repair", inRepair(withData), [EMPTIED], { zxid: -1, lastZxid: LAST }],
   ["its last readable txn after such a restart", inRepair(withDamage), [EMPTIED], { lastZxid: z(1, 2) }],
-  ["no lower promise after a loss", promising, [CHOICE_OF_0_2, intact(AHEAD)], { leader: 3, acceptedEpoch: 50_000 }],
+  ["no lower promise after a loss", promising, [CHOICE, intact(AHEAD)], { leader: 3, acceptedEpoch: 50_000 }],
   ["its history beside a minority that serves", sessionsOnly, [led({ servedSpanId: 77 })[0]], { isGivenUp: false }],
-  ["its history if a command names no ensemble", withData, [intact(AHEAD, UPGRADED), CHOICE_OF_0_2], { zxid: LAST }],
-  ["no history once a seeded voter of 0.2.0 is chosen", withData, [SEEDED, CHOICE_OF_SEEDED], { isGivenUp: true }],
+  [
+    "its history if a command names a copy of its own ensemble",
+    withData,
+    [intact(AHEAD, UPGRADED), CHOICE],
+    { isGivenUp: false },
+  ],
+  ["no history once a seeded voter is chosen", withData, [SEEDED, CHOICE_OF_SEEDED], { isGivenUp: true }],
 ])("a member reports %s", (_, start, others, says) => expect(start().meet(...others).says).toMatchObject(says));
 
 test.each(["full", "io"])("a member whose last fsync fails as its role ends exits with an error: %s", (failure) => {
@@ -400,7 +411,7 @@ test.each([
   ["the only voter", emptied, "1 2o", 0],
 ])("recoverFromBestCopy does not make %s wait for the others", (_, start, ids, lastZxid) => {
   const { member } = start(ids, { recoverFromBestCopy: true }).meet();
-  expect(member.report().standing).toMatchObject({ lacksHistory: false, lastZxid });
+  expect(member.electionHost.report().standing).toMatchObject({ lacksHistory: false, lastZxid });
 });
 
 test("a member that has given its history up serves it again as the only voter", () => {
@@ -454,7 +465,7 @@ test("a member whose only snapshot is named snapshot.0 keeps it when it learns t
     "data/version-2/snapshot.0",
     source.read(source.names().findLast((name) => name.includes("/snapshot."))!),
   );
-  bench.boot().meet(intact(LAST, { ensemble: undefined }));
+  bench.boot().meet(intact(LAST, { ensemble: GIVEN.origin }));
   expect([bench.votesFor, bench.names()]).toEqual([0, expect.arrayContaining(["data/version-2/snapshot.0"])]);
 });
 
@@ -482,7 +493,7 @@ test("an empty member that has a leader is not disturbed by an observer with dat
 
 test("a member stores its promises before it acts on an accepted loss", () => {
   const bench = emptied().meet(intact(LAST));
-  const asks = { ...EMPTIED, acceptedEpoch: 7, acceptsLossAfter: LAST, ensemble: undefined };
+  const asks = { ...CHOICE, acceptedEpoch: 7, acceptsLossAfter: LAST };
   bench.diskHeld = true;
   bench.meet(undefined, asks).meet(undefined, asks);
   expect(bench.logged.join()).not.toContain("a loss of data is accepted");

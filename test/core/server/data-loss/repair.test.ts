@@ -23,6 +23,7 @@ import {
   withDamage,
   withData,
 } from "../member-bench.ts";
+import { SEEDED } from "./situations.ts";
 
 const [LINEAGE, NOTE] = ["lineage", "rewriting"].map((name) => `data/version-2/${name}`);
 const led = (more = {}) => [
@@ -31,7 +32,6 @@ const led = (more = {}) => [
 ];
 const named = (bench, pattern: RegExp): string[] => bench.names().filter((name) => pattern.test(name));
 
-const SEEDED = damaged(z(5, 1), { currentEpoch: 0, ensemble: undefined });
 const choosing = (acceptsLossAfter, acceptedId) =>
   intact(AHEAD, { acceptsLossAfter, ensemble: { ...OURS, acceptedId } });
 
@@ -70,7 +70,7 @@ test.each([
 /** Damages the member's files further, and keeps only these parts of its lineage. */
 function damagedWith(parts: string[], unreadable: RegExp, missing: RegExp) {
   const bench = withDamage();
-  const lineage = Object.fromEntries(parts.map((part) => [part, bench.member.lineage[part]]));
+  const lineage = Object.fromEntries(parts.map((part) => [part, bench.member.roleHost.lineage[part]]));
   const disk = new MemoryDisk();
   runJob(disk, (io) => lineageWith(lineage).write(io));
   bench.write(LINEAGE, disk.read(LINEAGE));
@@ -152,5 +152,5 @@ test("a member that cannot remove the note of its repair stops", () => {
 
 test("after a repair by Apache, a member protects the data that it has now from an ensemble that began empty later", () => {
   const { member } = repaired(damagedWith([], NONE, NONE));
-  expect(member.refusesLeaderOf({ ...BEGAN_EMPTY.ensemble, since: 2000 })).toBe(true);
+  expect(member.roleHost.refusesLeaderOf({ ...BEGAN_EMPTY.ensemble, since: 2000 })).toBe(true);
 });

@@ -53,5 +53,4 @@ export const VOLUMES = {
   "other in a later epoch": other(7, true),
   "Apache current": { ...CURRENT, ...WITHOUT_RECORDS, server: "Apache" },
   "Apache empty": { ...EMPTY, server: "Apache" },
-  "0.2.0 older": { ...OLDER, identity: undefined, server: "0.2.0" },
 };

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { DiskOp } from "../../../../core/actor.ts";
 import type { MutantName } from "../../../../core/mutants.ts";
-import { Peer } from "../../../../core/server/exported/peer.ts";
+import { Peer } from "../../../../core/server/peer/peer.ts";
 import { findScenario } from "../../../../scenarios/catalogue.ts";
 import { SetAside } from "../../../../sim/checkers/set-aside.ts";
 import type { Scenario } from "../../../../sim/index.ts";

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Code } from "../../../../core/protocol/codes.ts";
 import { OpCode } from "../../../../core/protocol/op-codes.ts";
-import { StandaloneActor } from "../../../../core/server/standalone.ts";
+import { StandaloneServer } from "../../../../core/server/standalone.ts";
 import { SessionTracker } from "../../../../core/session/tracker.ts";
 import { NO_LISTENER } from "../../../../core/tree/data-tree.ts";
 import { crashAt, faultAt } from "../../../../sim/faults/records.ts";
@@ -101,11 +101,11 @@ test.each([
     standalone([{ at: 100, op: "create", path: "/first" }, ...steps], {
       faults: [faultAt(at, { kind: "diskFull", host: "server1", room: 1e9, lasts: 10 })],
     });
-  const refuses = vi.spyOn(StandaloneActor.prototype, "refusingWrites", "get");
+  const refuses = vi.spyOn(StandaloneServer.prototype, "refusingWrites", "get");
   refuses.mockImplementation(() => world.now > 450_100 && world.now < 605_000);
   onTestFinished(() => refuses.mockRestore());
-  expect(runScenario(fullAt(400), { attach, exportedClasses: false }).violation).toBeUndefined();
-  expect(runScenario(fullAt(1000), { attach, exportedClasses: false }).violation?.invariant).toBe("C7");
+  expect(runScenario(fullAt(400), { attach }).violation).toBeUndefined();
+  expect(runScenario(fullAt(1000), { attach }).violation?.invariant).toBe("C7");
 });
 
 test("a server that refuses its files has its earlier results checked, and the report says what is left out", () => {
