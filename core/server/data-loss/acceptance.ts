@@ -61,9 +61,13 @@ export function copyNamed(s: Situation, wait: WaitName | undefined, named: CopyN
   return (hasTwoSides(wait) && bestCopy(s.view, all.filter(isIdentified), named)) || bestCopy(s.view, all, named);
 }
 
-/** Seeded data has no identity, and would pass for a later copy of other data that has none. */
+/**
+ * Seeded data has no identity, and would pass for a later copy of other data that has none. Once its member votes for
+ * another copy, it reports an epoch, and so no longer shows as seeded. It then reports that it has no data.
+ */
 function mayBeMeant(copies: readonly Copy[], zxid: Zxid): Copy[] {
-  return copies.filter((copy) => !copy.isSeeded || copy.zxid === zxid);
+  const mayBeSeeded = ({ isSeeded, ensemble }: Copy): boolean => isSeeded || (ensemble?.id === 0 && !ensemble.hasData);
+  return copies.filter((copy) => !mayBeSeeded(copy) || copy.zxid === zxid);
 }
 
 function hasTwoSides(wait: WaitName | undefined): boolean {

@@ -17,6 +17,7 @@ import {
   intact,
   LAST,
   leading,
+  MemberBench,
   membersOf,
   NO_DATA,
   OURS,
@@ -312,4 +313,14 @@ test("a request ends when the ensemble serves, and does not accept a second loss
   bench.electedBy(2, { ensemble: NO_DATA, acceptedEpoch: bench.says.acceptedEpoch });
   expect(bench.meet(EMPTIED).says.state).toBe(leading);
   expect(bench.meet(EMPTIED, EMPTIED).says.acceptsLossAfter).toBe(-1);
+});
+
+test("a seeded voter keeps its vote for chosen data without an identity, although its own data has a later zxid", () => {
+  const bench = new MemberBench().withData();
+  for (const name of bench.names()) if (/Epoch$|lineage$|joinedMembers$/.test(name)) bench.delete(name);
+  const ensemble = { ...OURS, id: 0, beganEmpty: false };
+  const chosen = intact(z(1, 1), { ensemble });
+  bench.boot().meet(chosen, damaged(z(1, 1), { ensemble }));
+  expect(bench.acceptLoss("0:0x100000001")).toBe("taken");
+  expect(bench.meet().meet().says).toMatchObject({ leader: 2, zxid: z(1, 1) });
 });

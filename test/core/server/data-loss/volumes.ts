@@ -34,6 +34,8 @@ export const VOLUMES = {
   /** It has been down since epoch 1, or was given an old copy of its volumes. */
   older: OLDER,
   "older in the same epoch": { ...CURRENT, last: z(3, 2), writes: [EARLY] },
+  /** As Vivarium 0.2.0 left it. */
+  "older without an identity": { ...OLDER, identity: undefined },
   empty: EMPTY,
   damaged: { ...CURRENT, damage: "a flipped bit", last: -1, surviving: EARLY.zxid, writes: [EARLY] },
   "without logs": {
