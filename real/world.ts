@@ -15,7 +15,7 @@ import { isWaived } from "../sim/faults/waivers.ts";
 import type { AnyHost, AnyWorld, FaultRecord, RealFaultKind } from "../sim/faults/fault-kind.ts";
 import { PacketTriggers } from "../sim/faults/packet-triggers.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
-import { formatFault, kindOf, targetsOf, traitsOf } from "../sim/faults/table.ts";
+import { formatFault, formatEffect, kindOf, targetsOf, traitsOf } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import { WriteTriggers } from "../sim/faults/write-triggers.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
@@ -73,7 +73,7 @@ export function differencesOf(
     const why = whyNotReal(scheduled);
     if (why !== undefined) return [`left out: ${formatFault(scheduled)} (${why})`];
     const real = asReal(scheduled.fault);
-    return real === scheduled.fault ? [] : [`milder: ${formatFault(scheduled)} (${kindOf(real).format(real)})`];
+    return real === scheduled.fault ? [] : [`milder: ${formatFault(scheduled)} (${formatEffect(real)})`];
   });
   return [...differences, ...ofFaults];
 }

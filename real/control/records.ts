@@ -7,7 +7,7 @@ import type { Millis } from "../../core/actor.ts";
 import { formatDuration } from "../../sim/faults/fault-kind.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/faults/roles.ts";
-import { FAULT_KINDS, kindOf, targetsOf, traitsOf } from "../../sim/faults/table.ts";
+import { FAULT_KINDS, formatEffect, targetsOf, traitsOf } from "../../sim/faults/table.ts";
 import type { PacketPoint, When } from "../../sim/faults/when.ts";
 import { hostsOfWhen, formatWhen, whenSchema } from "../../sim/faults/when.ts";
 import type { Schema } from "../../sim/base/schema.ts";
@@ -119,9 +119,7 @@ export function describeFault(fault: ControlFault): string {
     return describeFault({ ...fault, host: `every ${fault.host.slice(0, -1)}` });
   if (fault.kind === "strand")
     return `the follower of ${fault.host} is cut off from the other servers ${formatDuration(fault.lasts)}`;
-  return fault.kind === "expire"
-    ? `${fault.host} is disconnected until its session expires`
-    : kindOf(fault).format(fault);
+  return fault.kind === "expire" ? `${fault.host} is disconnected until its session expires` : formatEffect(fault);
 }
 
 export function describePlanned({ when, delay, fault }: Planned): string {

@@ -123,7 +123,7 @@ export interface FaultKind<F extends FaultRecord> {
   /** One clause that says why a fault of this kind has had no effect. */
   readonly withoutEffect: string;
   /** One clause for a timeline: "server2 loses power". */
-  format(this: void, fault: F): string;
+  format(this: void, fault: F, time: FormatTime): string;
   /** Generates faults for a random schedule. Absent: random schedules never have this kind. */
   draw?(prng: Prng, stage: Stage): readonly Drawn<F>[];
   /** Simpler variants for the shrinker to try, the simplest first. */
@@ -160,7 +160,13 @@ export function pickOther(prng: Prng, from: readonly string[], than: string): st
   return others.length === 0 ? than : pick(prng, others);
 }
 
+/** Formats a length of time, or a range of them, with its unit. */
+export type FormatTime = (...range: readonly Millis[]) => string;
+
+/** "120 ms", "5 to 20 ms". */
+export const inMillis: FormatTime = (...range) => `${range.join(" to ")} ms`;
+
 /** "for 120 ms", "until healed". */
-export function formatDuration(lasts: Millis): string {
-  return lasts === Infinity ? "until healed" : `for ${lasts} ms`;
+export function formatDuration(lasts: Millis, time: FormatTime = inMillis): string {
+  return lasts === Infinity ? "until healed" : `for ${time(lasts)}`;
 }

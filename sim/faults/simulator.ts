@@ -3,7 +3,7 @@ import type { DiskRequest } from "../world/disk/disk.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { FaultWorld } from "./fault-kind.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
-import { kindOf, targetsOf } from "./table.ts";
+import { formatEffect, kindOf, targetsOf } from "./table.ts";
 import type { ResolveName } from "./roles.ts";
 import { resolveRoles, SERVER_ROLES } from "./roles.ts";
 import { Triggers } from "./triggers.ts";
@@ -196,7 +196,7 @@ export class Simulator extends World implements FaultWorld {
     const kind = kindOf(fault);
     this.trace.begin(this.now, targetsOf(fault)[0] ?? "network", 0xff, "fault", 0, 0);
     this.trace.text(fault.kind);
-    if (this.trace.wordy) this.trace.detail(kind.format(fault));
+    if (this.trace.wordy) this.trace.detail(formatEffect(fault));
     this.trace.end();
     const strike = this.faultLog.struck(fault, scheduled, kind.effect(this, fault));
     for (const observer of this.#observers) observer.onFault!(fault, scheduled);

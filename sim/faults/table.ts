@@ -7,7 +7,8 @@ import { type CutFrame, cutFrame } from "./kinds/cut-frame.ts";
 import { type DiskError, diskError } from "./kinds/disk-error.ts";
 import { type DiskFull, diskFull } from "./kinds/disk-full.ts";
 import { type Drift, drift } from "./kinds/drift.ts";
-import type { FaultKind, FaultRecord, FaultTraits } from "./fault-kind.ts";
+import type { FaultKind, FaultRecord, FaultTraits, FormatTime } from "./fault-kind.ts";
+import { inMillis } from "./fault-kind.ts";
 import { type Garble, garble } from "./kinds/garble.ts";
 import { type Heal, heal } from "./kinds/heal.ts";
 import { type Late, late } from "./kinds/late.ts";
@@ -111,9 +112,14 @@ export const scheduledFaultSchema: Schema<ScheduledFault> = exactly({
   fault: faultSchema,
 });
 
+/** Describes a fault in one clause: "server2 loses power". */
+export function formatEffect(fault: Fault, time: FormatTime = inMillis): string {
+  return kindOf(fault).format(fault, time);
+}
+
 /** Describes a scheduled fault in one line: its trigger, then its effect. */
 export function formatFault({ when, fault }: ScheduledFault): string {
-  return `${formatWhen(when)}, ${withSingularRoles(kindOf(fault).format(fault))}`;
+  return `${formatWhen(when)}, ${withSingularRoles(formatEffect(fault))}`;
 }
 
 /**

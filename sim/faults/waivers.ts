@@ -6,7 +6,7 @@
 import type { Millis } from "../../core/actor.ts";
 import type { Waivable } from "./fault-kind.ts";
 import type { ScheduledFault } from "./table.ts";
-import { kindOf, targetsOf } from "./table.ts";
+import { formatEffect, kindOf, targetsOf } from "./table.ts";
 import type { Subjects } from "../base/finding.ts";
 
 export interface Waiver {
@@ -59,7 +59,7 @@ export function waiversOf(
   const givesUp: Waiver[] = [];
   for (const one of schedule.filter(tookEffect)) {
     const kind = kindOf(one.fault);
-    const text = kind.format(one.fault);
+    const text = formatEffect(one.fault);
     const hosts = targetsOf(one.fault);
     for (const what of kind.waives?.(one.fault, schedule) ?? []) {
       givesUp.push({ what, because: `${BECAUSE[what]}: ${text}`, hosts });

@@ -1,7 +1,7 @@
 /** Reads the fault log of a run, and says when a fault that the test itself injects does not last as written. */
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
-import { kindOf } from "../../sim/faults/table.ts";
+import { formatEffect } from "../../sim/faults/table.ts";
 import type { FaultLog, Strike } from "../../sim/faults/fault-log.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
@@ -14,7 +14,6 @@ export function durationOf(fault: Fault, processes: readonly string[]): Millis {
   return "down" in fault && !processes.includes(fault.host) ? fault.down : 0;
 }
 
-const format = (fault: Fault): string => kindOf(fault).format(fault);
 const toMillis = (time: Micros): Millis => Math.floor(time / MICROS_PER_MILLI);
 
 export class WrittenFaults {
@@ -34,11 +33,11 @@ export class WrittenFaults {
     if (isWritten) {
       this.#written.add(strike);
       if (during === undefined || dueUntil <= during.until) return undefined;
-      return warning("pause-without-effect", { fault: format(fault), other: format(during.fault) });
+      return warning("pause-without-effect", { fault: formatEffect(fault), other: formatEffect(during.fault) });
     }
     if (fault.kind !== "crash") return undefined;
     const ended = [...this.#written].find((one) => one.endedBy === strike && one.dueUntil > dueUntil);
-    return ended && warning("fault-ended-by-crash", { fault: format(ended.fault), crash: format(fault) });
+    return ended && warning("fault-ended-by-crash", { fault: formatEffect(ended.fault), crash: formatEffect(fault) });
   }
 
   /** The warning for a run that ends now, if one of `services` has yet to restart or resume. */
@@ -46,7 +45,7 @@ export class WrittenFaults {
     for (const { fault, until } of this.#active) {
       const needed = periodFor(from, toMillis(until));
       if ((fault.kind === "pause" || fault.kind === "crash") && until < Infinity && services.includes(fault.host))
-        return warning("fault-outlasts-run", { fault: format(fault), host: fault.host, needed });
+        return warning("fault-outlasts-run", { fault: formatEffect(fault), host: fault.host, needed });
     }
     return undefined;
   }
@@ -71,7 +70,7 @@ export class WrittenFaults {
       .filter(({ until }) => until > now && until < Infinity)
       .sort((a, b) => b.until - a.until);
     if (last === undefined) return undefined;
-    const facts = { fault: format(last.fault), time: now - last.at };
+    const facts = { fault: formatEffect(last.fault), time: now - last.at };
     if (from === undefined) return warning("fault-outlasts-work", facts);
     return warning("fault-outlasts-period", { ...facts, needed: periodFor(from, last.until) });
   }

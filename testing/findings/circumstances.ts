@@ -2,7 +2,7 @@
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Strike } from "../../sim/faults/fault-log.ts";
-import { kindOf } from "../../sim/faults/table.ts";
+import { formatEffect } from "../../sim/faults/table.ts";
 import type { RunView } from "../state/run-view.ts";
 import type { Loss, Situation, Turn } from "../runtime/deliveries.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
@@ -94,7 +94,7 @@ export class Circumstances {
     if (lastLoss !== undefined) return `${Math.round(now - lastLoss.at)} ms after ${LOSSES[lastLoss.kind]}`;
     const last = this.#strikes.findLast(({ fault }) => this.#run.coverage.hits.has(fault));
     if (last === undefined) return "without having lost a connection";
-    return `${this.#run.now - toMillis(last.at)} ms after the fault "${kindOf(last.fault).format(last.fault)}"`;
+    return `${this.#run.now - toMillis(last.at)} ms after the fault "${formatEffect(last.fault)}"`;
   }
 
   get #strikes(): readonly Strike[] {

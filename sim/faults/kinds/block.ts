@@ -29,7 +29,7 @@ export const block: RealFaultKind<Block> = {
   },
   effect: (world, { from, to }) => onLink(world, "blocked", from, to),
   withoutEffect: "nothing was sent on that link",
-  format: ({ from, to, lasts }) => `traffic from ${from} to ${to} is blocked ${formatDuration(lasts)}`,
+  format: ({ from, to, lasts }, time) => `traffic from ${from} to ${to} is blocked ${formatDuration(lasts, time)}`,
   draw: (prng, stage) => {
     const { servers } = stage;
     const one = pick(prng, servers);

@@ -58,9 +58,9 @@ export const crash: RealFaultKind<Crash> = {
   effect: (world, { host, power, down, again }) =>
     again === undefined ? ofRestart(world.host(host), power !== undefined, down) : known(true, host),
   withoutEffect: "the host was already down",
-  format({ host, power, down, again }) {
+  format({ host, power, down, again }, time) {
     const how = power === undefined ? `${host} is killed` : `${host} loses power (${LABELS[power]})`;
-    const back = down === Infinity ? how : `${how} and restarts after ${down} ms`;
+    const back = down === Infinity ? how : `${how} and restarts after ${time(down)}`;
     return again === undefined
       ? back
       : `${back}, then crashes again after ${again} ${again === 1 ? "event" : "events"}`;

@@ -26,7 +26,8 @@ export const diskFull: FaultKind<DiskFull> = {
   },
   effect: (world, { host }) => onHost(world, "disk full", host),
   withoutEffect: "every write had room",
-  format: ({ host, room, lasts }) => `${host}'s disk has room for ${room} more bytes ${formatDuration(lasts)}`,
+  format: ({ host, room, lasts }, time) =>
+    `${host}'s disk has room for ${room} more bytes ${formatDuration(lasts, time)}`,
   draw: (prng, { servers }) => {
     const fault: DiskFull = {
       kind: "diskFull",

@@ -36,8 +36,8 @@ export const drift: FaultKind<Drift> = {
   },
   effect: (_world, { host, permille }) => known(permille !== 0, host),
   withoutEffect: "the clocks kept their rate",
-  format: ({ host, permille, lasts }) =>
-    `${host}'s clocks ${permille < 0 ? "lose" : "gain"} ${Math.abs(permille)} ms in a second ${formatDuration(lasts)}`,
+  format: ({ host, permille, lasts }, time) =>
+    `${host}'s clocks ${permille < 0 ? "lose" : "gain"} ${Math.abs(permille)} ms in a second ${formatDuration(lasts, time)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 3) ? pickClient(prng, stage) : pick(prng, stage.servers);
     const most = prng.chance(1, 4) ? 300 : 30;

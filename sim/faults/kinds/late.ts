@@ -39,7 +39,8 @@ export const late: FaultKind<Late> = {
   },
   effect: (world, { host, event }) => onHost(world, `late ${event}`, host),
   withoutEffect: "it delayed no such event",
-  format: ({ host, event, by, lasts }) => `${host} is told of ${NOUNS[event]} ${by} ms late ${formatDuration(lasts)}`,
+  format: ({ host, event, by, lasts }, time) =>
+    `${host} is told of ${NOUNS[event]} ${time(by)} late ${formatDuration(lasts, time)}`,
   draw: (prng, stage) => {
     const event = pick(prng, EVENTS);
     const host = event !== "disk" && prng.chance(1, 3) ? pickClient(prng, stage) : pick(prng, stage.servers);

@@ -29,7 +29,7 @@ export const loseDisk: RealFaultKind<LoseDisk> = {
   effect: (world, { host, down }) =>
     anyOf([ofRestart(world.host(host), true, down), known(world.host(host).disk.names().length > 0, host)]),
   withoutEffect: "the host was already down, with an empty disk",
-  format: ({ host, down }) =>
-    `${host} loses its disk${down === Infinity ? "" : ` and comes back after ${down} ms with an empty one`}`,
+  format: ({ host, down }, time) =>
+    `${host} loses its disk${down === Infinity ? "" : ` and comes back after ${time(down)} with an empty one`}`,
   draw: (prng, { servers }) => [{ fault: { kind: "loseDisk", host: pick(prng, servers), down: 1 + prng.below(3000) } }],
 };

@@ -58,8 +58,8 @@ export const loseFiles: FaultKind<LoseFiles> = {
       ),
     ]),
   withoutEffect: "the host was already down, without such files",
-  format: ({ host, files, down }) =>
-    `${host} loses its ${LABELS[files]}${down === Infinity ? "" : ` and restarts after ${down} ms`}`,
+  format: ({ host, files, down }, time) =>
+    `${host} loses its ${LABELS[files]}${down === Infinity ? "" : ` and restarts after ${time(down)}`}`,
   draw: (prng, { servers }) => {
     const [host, files, down] = [pick(prng, servers), pick(prng, LOSABLE), 1 + prng.below(1000)];
     return [{ fault: { kind: "loseFiles", host, files, down } }];

@@ -39,6 +39,6 @@ export const lossy: RealFaultKind<Lossy> = {
     world.after(lasts, world.network.impair(from, to, { loss: percent / 100 })),
   effect: (world, { from, to }) => onLink(world, "lost", from, to),
   withoutEffect: "no segment was lost",
-  format: ({ from, to, percent, lasts }) =>
-    `${percent}% of the segments from ${from} to ${to} are lost ${formatDuration(lasts)}`,
+  format: ({ from, to, percent, lasts }, time) =>
+    `${percent}% of the segments from ${from} to ${to} are lost ${formatDuration(lasts, time)}`,
 };

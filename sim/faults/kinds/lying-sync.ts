@@ -45,7 +45,7 @@ export const lyingSync: FaultKind<LyingSync> = {
       ...VERBS.map((verb) => onHost(world, "disk fault", host, keyOf({ verb, name: "", error: "lost" }))),
     ]),
   withoutEffect: "there was no fsync",
-  format: ({ host, lasts }) => `${host}'s disk ignores fsync ${formatDuration(lasts)}`,
+  format: ({ host, lasts }, time) => `${host}'s disk ignores fsync ${formatDuration(lasts, time)}`,
   draw: (prng, { servers }) => [
     { fault: { kind: "lyingSync", host: pick(prng, servers), lasts: 2 * drawDuration(prng) } },
   ],

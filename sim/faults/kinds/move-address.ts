@@ -32,8 +32,8 @@ export const moveAddress: RealFaultKind<MoveAddress> = {
   },
   effect: (world, { host, down }) => anyOf([ofRestart(world.host(host), true, down), onHost(world, "refused", host)]),
   withoutEffect: "the host was already down, and no host tried to connect",
-  format: ({ host, down, stale }) =>
-    `${host} restarts after ${down} ms at a new address; DNS is stale ${formatDuration(stale)}`,
+  format: ({ host, down, stale }, time) =>
+    `${host} restarts after ${time(down)} at a new address; DNS is stale ${formatDuration(stale, time)}`,
   draw: (prng, { servers }) => {
     const stale = prng.below(prng.chance(1, 2) ? 3000 : 300);
     const fault: MoveAddress = { kind: "moveAddress", host: pick(prng, servers), down: 1 + prng.below(300), stale };

@@ -27,8 +27,8 @@ export const narrow: RealFaultKind<Narrow> = {
     world.after(lasts, world.network.impair(from, to, { bytesPerMilli })),
   effect: (world, { from, to }) => onLink(world, "impaired", from, to),
   withoutEffect: "nothing was sent on that link",
-  format: ({ from, to, bytesPerMilli, lasts }) =>
-    `bandwidth from ${from} to ${to} is limited to ${bytesPerMilli} bytes/ms ${formatDuration(lasts)}`,
+  format: ({ from, to, bytesPerMilli, lasts }, time) =>
+    `bandwidth from ${from} to ${to} is limited to ${bytesPerMilli} bytes/ms ${formatDuration(lasts, time)}`,
   draw: (prng, { servers }) => {
     const to = pick(prng, servers);
     const from = pickOther(prng, servers, to);

@@ -35,8 +35,8 @@ export const oldDisk: RealFaultKind<OldDisk> = {
   },
   effect: (world, { host }) => onHost(world, "disk replaced", host),
   withoutEffect: "the faults healed before the restart",
-  format: ({ host, age, down }) =>
-    `${host}'s disk is copied; ${age} ms later it is killed, and restarts from the copy after ${down} ms`,
+  format: ({ host, age, down }, time) =>
+    `${host}'s disk is copied; ${time(age)} later it is killed, and restarts from the copy after ${time(down)}`,
   draw: (prng, { servers }) => {
     const age = 1 + prng.below(prng.chance(1, 2) ? 3000 : 300);
     return [{ fault: { kind: "oldDisk", host: pick(prng, servers), age, down: 1 + prng.below(500) } }];

@@ -41,10 +41,10 @@ export const partition: RealFaultKind<Partition> = {
   },
   effect: (world, fault) => anyOf(separatedPairs(fault).map(([from, to]) => onLink(world, "blocked", from, to))),
   withoutEffect: "it separated no hosts that had traffic for each other",
-  format({ groups, oneWay, lasts }) {
+  format({ groups, oneWay, lasts }, time) {
     const sides = groups.map((group) => `{${group.join(", ")}}`);
     const how = oneWay ? `one-way partition ${sides.join(" -/-> ")}` : `partition ${sides.join(" | ")}`;
-    return `${how} ${formatDuration(lasts)}`;
+    return `${how} ${formatDuration(lasts, time)}`;
   },
   draw(prng, stage) {
     const oneWay = prng.chance(1, 5);

@@ -25,7 +25,7 @@ export const pause: RealFaultKind<Pause> = {
   inject: (world, { host, lasts }) => world.host(host).pause(lasts * MICROS_PER_MILLI),
   effect: (world, { host, lasts }) => known(lasts > 0 && world.host(host).running && !world.host(host).stopped, host),
   withoutEffect: "the host was down or already paused, or the pause lasts 0 ms",
-  format: ({ host, lasts }) => `${host} is paused ${formatDuration(lasts)}`,
+  format: ({ host, lasts }, time) => `${host} is paused ${formatDuration(lasts, time)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);
     return [{ fault: { kind: "pause", host, lasts: drawDuration(prng) } }];

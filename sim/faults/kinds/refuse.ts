@@ -36,9 +36,9 @@ export const refuse: RealFaultKind<Refuse> = {
   inject: (world, { host, port, how, lasts }) => world.after(lasts, world.network.refuse({ host, port, how })),
   effect: (world, { host, port }) => onHost(world, "refused", host, port),
   withoutEffect: "no host tried to connect",
-  format: ({ host, port, how, lasts }) =>
+  format: ({ host, port, how, lasts }, time) =>
     `new connections to ${host}${port === undefined ? "" : `'s ${port} port`} are ` +
-    `${how === "refused" ? "refused" : "not answered"} ${formatDuration(lasts)}`,
+    `${how === "refused" ? "refused" : "not answered"} ${formatDuration(lasts, time)}`,
   draw: (prng, { servers }) => {
     const how = prng.chance(1, 2) ? "refused" : "unreachable";
     const any: Refuse = { kind: "refuse", host: pick(prng, servers), how, lasts: 2 * drawDuration(prng) };

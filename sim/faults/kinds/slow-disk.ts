@@ -29,7 +29,8 @@ export const slowDisk: FaultKind<SlowDisk> = {
   },
   effect: (world, { host }) => onHost(world, "slow disk", host),
   withoutEffect: "it delayed no disk operation",
-  format: ({ host, by, lasts }) => `${host}'s disk operations take ${by} ms longer ${formatDuration(lasts)}`,
+  format: ({ host, by, lasts }, time) =>
+    `${host}'s disk operations take ${time(by)} longer ${formatDuration(lasts, time)}`,
   draw: (prng, { servers }) => {
     const by = 1 + prng.below(prng.chance(1, 3) ? 1000 : 60);
     return [{ fault: { kind: "slowDisk", host: pick(prng, servers), by, lasts: 2 * drawDuration(prng) } }];

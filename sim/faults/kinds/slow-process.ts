@@ -29,7 +29,7 @@ export const slowProcess: FaultKind<SlowProcess> = {
   },
   effect: (world, { host }) => onHost(world, "slow event", host),
   withoutEffect: "it slowed no event",
-  format: ({ host, by, lasts }) => `${host} takes ${by} ms per event ${formatDuration(lasts)}`,
+  format: ({ host, by, lasts }, time) => `${host} takes ${time(by)} per event ${formatDuration(lasts, time)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);
     const by = 1 + prng.below(prng.chance(1, 3) ? 60 : 6);

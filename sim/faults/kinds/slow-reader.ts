@@ -29,8 +29,8 @@ export const slowReader: RealFaultKind<SlowReader> = {
   },
   effect: (world, { host }) => anyOf(Array.from(world.hosts(), ({ name }) => onLink(world, "impaired", name, host))),
   withoutEffect: "nothing was sent to the host",
-  format: ({ host, bytesPerMilli, lasts }) =>
-    `${host} reads only ${bytesPerMilli} bytes/ms from each of the others ${formatDuration(lasts)}`,
+  format: ({ host, bytesPerMilli, lasts }, time) =>
+    `${host} reads only ${bytesPerMilli} bytes/ms from each of the others ${formatDuration(lasts, time)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);
     const bytesPerMilli = 1 + prng.below(prng.chance(1, 2) ? 100 : 10);

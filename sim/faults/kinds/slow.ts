@@ -39,9 +39,9 @@ export const slow: RealFaultKind<Slow> = {
   },
   effect: (world, { from, to, by, tail = 0 }) => (by + tail > 0 ? onLink(world, "impaired", from, to) : () => []),
   withoutEffect: "it delayed no segment",
-  format({ from, to, by, tail = 0, lasts }) {
-    const longer = tail === 0 ? `${by} ms` : by === 0 ? `up to ${tail} ms` : `${by} to ${by + tail} ms`;
-    return `latency from ${from} to ${to} rises by ${longer} ${formatDuration(lasts)}`;
+  format({ from, to, by, tail = 0, lasts }, time) {
+    const longer = tail === 0 ? time(by) : by === 0 ? `up to ${time(tail)}` : time(by, by + tail);
+    return `latency from ${from} to ${to} rises by ${longer} ${formatDuration(lasts, time)}`;
   },
   draw: (prng, stage) => {
     const { servers } = stage;

@@ -23,7 +23,7 @@ export const stepWall: FaultKind<StepWall> = {
   inject: (world, { host, by }) => world.host(host).clock.stepWall(by),
   effect: (_world, { host, by }) => known(by !== 0, host),
   withoutEffect: "the clock kept its time",
-  format: ({ host, by }) => `${host}'s wall clock is set ${by < 0 ? `back by ${-by}` : `forward by ${by}`} ms`,
+  format: ({ host, by }, time) => `${host}'s wall clock is set ${by < 0 ? "back" : "forward"} by ${time(Math.abs(by))}`,
   draw: (prng, stage) => {
     const by = prng.chance(1, 4) ? prng.below(80_000_000) - 40_000_000 : prng.below(20_000) - 10_000;
     const host = prng.chance(1, 6) ? pickClient(prng, stage) : pick(prng, stage.servers);

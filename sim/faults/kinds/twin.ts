@@ -32,7 +32,7 @@ export const twin: RealFaultKind<Twin> = {
     return () => (running || world.host(host).runs > runs ? [host] : []);
   },
   withoutEffect: "the host was down all the time",
-  format: ({ host, id, lasts }) => `${host} runs with myid ${id} ${formatDuration(lasts)}`,
+  format: ({ host, id, lasts }, time) => `${host} runs with myid ${id} ${formatDuration(lasts, time)}`,
   draw: (prng, { voters }) => {
     const host = pick(prng, voters);
     const other = voters.indexOf(pickOther(prng, voters, host)) + 1;

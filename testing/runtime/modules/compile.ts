@@ -9,6 +9,7 @@ import { COMMONJS_VARIABLES, compilesAsCommonJs, usesSymbol } from "../../syntax
 import type { Callback } from "../patch.ts";
 import { isSandboxed, RealModule } from "../../platform/platform.ts";
 import { sandboxContext, withJestCoverage } from "./jest.ts";
+import { hoistNameHelper } from "./name-helper.ts";
 import { inlineMap, scriptUrl, sourceMaps, sourceUrlComment } from "./source-maps.ts";
 import { projectOf, withDecoratorMetadata } from "./tsconfig.ts";
 
@@ -24,13 +25,6 @@ const HOOKS = "__vivarium";
 /** The symbols under which undici keeps its dispatcher on `globalThis`. */
 const UNDICI = "undici.globalDispatcher.";
 const TYPED = /\.([cm]?ts|[jt]sx)$/;
-/**
- * In an import cycle, a function may be called before its module has set the variable with the helper of `keepNames`. So that
- * helper becomes a declaration. It comes before the user's code, and so before any template literal.
- */
-const NAME_HELPER = /^([^`]*?\n)var (__name\d*) = \(target, value\) => __defProp\d*\(target, "name", .*;/;
-const HOISTED_NAME_HELPER =
-  '$1function $2(target, value) { return ({}).constructor.defineProperty(target, "name", { value, configurable: true }); }';
 const compiled = new Map<string, Compiled>();
 const load = RealModule.createRequire(import.meta.url);
 const esbuild = (): typeof Esbuild => load("esbuild") as typeof Esbuild;
@@ -41,8 +35,7 @@ export function compile(file: string): Compiled {
 }
 
 function compileFile(file: string): Compiled {
-  const text = readFileSync(file, "utf8");
-  const content = text.startsWith("\uFEFF") ? text.slice(1) : text;
+  const content = new TextDecoder().decode(readFileSync(file));
   const commonJs = (code: string): Compiled => ({
     evaluate: toFunction(file, [...COMMONJS_VARIABLES, HOOKS].join(", "), code),
   });
@@ -119,7 +112,7 @@ function transform(file: string, source: string, format: "cjs" | "esm", mayAwait
     sourcesContent: !/[/\\]node_modules[/\\]/.test(file),
   });
   sourceMaps.set(file, map);
-  return unlink(file, code.replace(NAME_HELPER, HOISTED_NAME_HELPER), HOOKS);
+  return unlink(file, hoistNameHelper(code, esbuild()), HOOKS);
 }
 
 /** `filename`: what call sites report. */
