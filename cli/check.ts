@@ -17,7 +17,7 @@ import {
 } from "../check/index.ts";
 import { DataReader } from "../check/formats/data-reader.ts";
 import { findIgnored } from "../check/models/unchecked.ts";
-import { decodeText } from "../net/system/read-file.ts";
+import { decodeStoredText } from "../net/system/decode.ts";
 import { recordHistory } from "../viewer/record/history.ts";
 import type { PageOptions } from "./options/page.ts";
 import { writePage } from "./options/page.ts";
@@ -85,7 +85,7 @@ async function check(file: string, options: CheckOptions): Promise<number> {
   let recorded: Recorded | undefined;
   try {
     checkOutputs([{ flag: "--html", file: options.html, kind: RUN_PAGE }]);
-    recorded = readHistory(decodeText(readFileSync(file === "-" ? 0 : file)));
+    recorded = readHistory(decodeStoredText(readFileSync(file === "-" ? 0 : file)));
     const modelName = options.model ?? recorded.model ?? guessModel(recorded);
     if (options.to !== undefined) {
       const converted = options.to === "edn" ? writeEdn(recorded) : writeJson(recorded, modelName);
@@ -120,7 +120,7 @@ async function check(file: string, options: CheckOptions): Promise<number> {
 
 function beginningWith(model: AnyModel, given: string): AnyModel {
   try {
-    const text = given.startsWith("@") ? decodeText(readFileSync(given.slice(1))) : given;
+    const text = given.startsWith("@") ? decodeStoredText(readFileSync(given.slice(1))) : given;
     // The history's reader, so that large integers compare equal. It takes the elements of an outer list for its items.
     const [item, ...more] = new DataReader(`[${text}\n]`, "json").items();
     if (item === undefined || more.length > 0) throw new Error("expected one JSON value");

@@ -15,6 +15,14 @@ export class FormatError extends Error {
   }
 }
 
+/** `vivarium check` marks bytes that it could not decode with a lone surrogate. Such values would all compare equal. */
+export class UndecodedError extends FormatError {
+  constructor(line: number) {
+    const remedy = String.raw`Save the file as UTF-8 with the right character, or write its escape, such as \u00e9 for é`;
+    super(line, `a value has U+FFFD, which stands for bytes that are not UTF-8. ${remedy}`);
+  }
+}
+
 export type Notation = "json" | "edn";
 
 const DEPTH_MAX = 200;
@@ -32,6 +40,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 const CHARACTERS: Readonly<Record<string, string>> = { newline: "\n", space: " ", tab: "\t", return: "\r" };
 const GAP = { json: /(?:[ \t\n\r]+|\/\/.*|\/\*[^]*?\*\/)*/y, edn: /(?:[\s,]|;[^\n]*)*/y };
 const TOKEN = { json: /[^\s,:[\]{}"/]+/y, edn: /\\[^][^\s,()[\]{}";]*|[^\s,()[\]{}";]+/y };
+const LONE_SURROGATE = /\p{Surrogate}/u;
 const PLAIN_TEXT = /[^"\\]*/y;
 
 export class DataReader {
@@ -99,7 +108,7 @@ export class DataReader {
     if (next === "[" || next === "{" || (next === "(" && this.#notation === "edn"))
       return this.#nested(() => this.#collection(next));
     if (next === "#" && this.#notation === "edn") return this.#tagged();
-    const token = this.#match(TOKEN[this.#notation]);
+    const token = this.#matchValue(TOKEN[this.#notation]);
     if (token === "") throw this.error(`a value should be here, not ${next}`);
     return this.#notation === "json" ? this.#jsonAtom(token) : ednAtom(token);
   }
@@ -113,6 +122,12 @@ export class DataReader {
     pattern.lastIndex = this.#at;
     const [found = ""] = pattern.exec(this.#text) ?? [];
     this.#at += found.length;
+    return found;
+  }
+
+  #matchValue(pattern: RegExp): string {
+    const found = this.#match(pattern);
+    if (LONE_SURROGATE.test(found)) throw new UndecodedError(this.line);
     return found;
   }
 
@@ -170,7 +185,7 @@ export class DataReader {
     this.#at++;
     let whole = "";
     for (;;) {
-      whole += this.#match(PLAIN_TEXT);
+      whole += this.#matchValue(PLAIN_TEXT);
       const end = this.#text.charAt(this.#at++);
       if (end === '"') return whole;
       if (end === "") throw this.error(`the file ends inside text that began on line ${began}`);

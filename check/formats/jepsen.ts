@@ -4,7 +4,7 @@
  */
 import type { Value } from "../values.ts";
 import { isRecord, textOf } from "../values.ts";
-import { DataReader, FormatError } from "./data-reader.ts";
+import { DataReader, FormatError, UndecodedError } from "./data-reader.ts";
 import type { MutableOperation, Recorded } from "./recorded.ts";
 
 /** Operations whose value is the input. Operations with other names have maps as values. */
@@ -70,6 +70,7 @@ export function readTable(text: string): Recorded {
         isRefused: false,
       });
     } catch (error) {
+      if (error instanceof UndecodedError) throw new UndecodedError(line);
       throw error instanceof FormatError ? new FormatError(line, `${value} is no value`) : error;
     }
   }

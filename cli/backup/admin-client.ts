@@ -9,7 +9,7 @@ import type { SocketObserver } from "../../net/client/dialling.ts";
 import { ON_SOCKET } from "../../net/client/dialling.ts";
 import { readClientConfig } from "../../net/config/client.ts";
 import { readConfigFile } from "../../net/config/file.ts";
-import { readTextFile } from "../../net/system/read-file.ts";
+import { readTextFile, readValueFile } from "../../net/system/read-file.ts";
 import { splitAddress } from "../../net/host/tcp.ts";
 import { tlsContext } from "../../net/tls/context.ts";
 import { refuse } from "../data/arguments.ts";
@@ -167,7 +167,7 @@ function tlsOf(
 
 /** No message repeats the text. */
 function digestOf(file: string | undefined): string | undefined {
-  const text = file === undefined ? process.env["VIVARIUM_AUTH"] : readTextFile(file).replace(/\r?\n$/, "");
+  const text = file === undefined ? process.env["VIVARIUM_AUTH"] : readValueFile(file).replace(/\r?\n$/, "");
   if (text === undefined) return undefined;
   // The server splits the header at spaces.
   if (!/^[^:\p{Cc} ]+:[^\p{Cc} ]*$/u.test(text) || text.length > 1024)

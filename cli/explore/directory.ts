@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
+import { decodeStoredText } from "../../net/system/decode.ts";
 import {
   claimDirectory,
   makeDirectories,
@@ -70,7 +71,7 @@ export class CampaignDirectory {
 export function readReportOf(directory: string): CampaignReport {
   const file = path.join(directory, REPORT);
   try {
-    return readReport(fs.readFileSync(file, "utf8"));
+    return readReport(decodeStoredText(fs.readFileSync(file)));
   } catch (error) {
     if (error instanceof ReportError) return refuse(`${file} ${error.message}`);
     const { code, message } = error as NodeJS.ErrnoException;

@@ -29,12 +29,12 @@ export function checkOutputs(outputs: readonly Output[]): void {
 /** Writes a file that has been checked. Throws a {@link UsageError}. */
 export function writeOutput(
   file: string,
-  text: string,
+  content: string | Buffer,
   { makesDirectories = false }: { readonly makesDirectories?: boolean } = {},
 ): void {
   try {
     if (makesDirectories) makeDirectories(path.dirname(file));
-    fs.writeFileSync(redirectedStream(file) ?? file, text);
+    fs.writeFileSync(redirectedStream(file) ?? file, content);
   } catch (error) {
     throw new UsageError(`cannot write ${file}: ${(error as Error).message}`, { cause: error });
   }

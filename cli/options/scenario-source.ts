@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import type { MutantName } from "../../core/mutants.ts";
-import { decodeText } from "../../net/system/read-file.ts";
+import { decodeStoredText } from "../../net/system/decode.ts";
 import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Choices } from "../../sim/explore/choices.ts";
@@ -77,7 +77,7 @@ async function exportedJson(file: string): Promise<string> {
 async function fromFile(file: string): Promise<Source> {
   let text: string;
   try {
-    text = decodeText(readFileSync(file));
+    text = decodeStoredText(readFileSync(file));
     // A JSON scenario may have any name.
     if (MODULE_FILE.test(file) && !/^\s*\{\s*"/.test(text)) text = await exportedJson(file);
   } catch (error) {

@@ -1,7 +1,7 @@
 /** The shell's commands about credentials, the ensemble's configuration, and versions (Java: org.apache.zookeeper.cli). */
 import { readFile } from "node:fs/promises";
 import { parseZxidHex } from "../../core/base/zxid.ts";
-import { decodeText } from "../../net/system/read-file.ts";
+import { decodeText } from "../../net/system/decode.ts";
 import { DONE, withStat } from "./types.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { dataJson, formatStat, statJson } from "./format.ts";

@@ -1,6 +1,6 @@
 /** Finds commands that zkCli's rules would turn into a write of something else than was meant. */
 import type { Word } from "./parse.ts";
-import { hasUndecoded } from "./script.ts";
+import { hasUndecoded, UNMARKED_UTF16 } from "../../core/base/undecoded.ts";
 
 /** With one dash they are refused as unknown options of the command. */
 const SHELL_OPTION = /^--(json|server|timeout|r|readonly|waitforconnection|client-configuration|help)(=|$)/;
@@ -10,9 +10,10 @@ const JSON_STRING = /"(\\.|[^"\\])*"?/g;
 /** Why the command must not run, if there is a reason. `words` includes the command's name. */
 export function findMistake(words: readonly Word[]): string | undefined {
   const last = words.at(-1)!;
+  if (words[0]!.text.includes("\0")) return UNMARKED_UTF16;
   if (last.isOpen) return `the quote ${last.quote} is never closed`;
   if (words.some(({ text }) => hasUndecoded(text)))
-    return "the command has bytes that are not UTF-8; convert it to UTF-8, or give binary data in base64 to set -b";
+    return "the command has U+FFFD, which stands for bytes that are not UTF-8; write it in UTF-8, or give the data in base64 to set -b";
   const end = words.findIndex(({ text }) => text === "--");
   const option = words.slice(1, end < 0 ? undefined : end).find((word) => isPlain(word, SHELL_OPTION));
   if (option !== undefined)

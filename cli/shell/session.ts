@@ -136,8 +136,8 @@ export class Shell {
     const command = COMMANDS.get(name);
     this.exitCode = Exit.ok;
     try {
-      // An unknown command is reported as such, unless it has swallowed the rest of the input.
-      if (mistake !== undefined && (COMMAND_NAMES.includes(name) || words.at(-1)!.isOpen))
+      // An unknown command is reported as such, unless it has swallowed the rest of the input, or is not text.
+      if (mistake !== undefined && (COMMAND_NAMES.includes(name) || words.at(-1)!.isOpen || name.includes("\0")))
         throw new CommandError(`${line === undefined ? "Not run" : `Line ${line} was not run`}: ${mistake}`);
       if (command === undefined) await this.#runOwn(name, given, signal);
       else await this.#runCommand(command, given, signal);

@@ -4,7 +4,7 @@ import type { Acl } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { isAtOrBelow, parentPath } from "../../core/tree/paths.ts";
 import { parsePerms } from "../shell/format.ts";
-import { hasUndecoded } from "../shell/script.ts";
+import { hasUndecoded, UNDECODED, UNMARKED_UTF16 } from "../../core/base/undecoded.ts";
 import { CommandError } from "../shell/types.ts";
 import { ACLS_VERSION } from "./format.ts";
 import { MORE_MEMORY, NODES_BYTES_MAX } from "./memory.ts";
@@ -75,8 +75,9 @@ class ExportReader {
     } catch {
       // The parser's message would quote the line, which may hold secrets.
     }
+    if (this.root === undefined && ["{\0", "\0{"].includes(line.slice(0, 2))) throw new Error(UNMARKED_UTF16);
     if (this.root === undefined) return {};
-    throw new Error(hasUndecoded(line) ? "it is not valid UTF-8" : "it is not one complete JSON object");
+    throw new Error(hasUndecoded(line) ? UNDECODED : "it is not one complete JSON object");
   }
 
   #nodeOf(fields: Fields, root: string): ExportedNode {

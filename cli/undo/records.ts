@@ -6,6 +6,7 @@ import { GZIP_MAGIC } from "../../core/storage/disk/formats.ts";
 import { readLines } from "../shell/script.ts";
 import { CommandError } from "../shell/types.ts";
 import { LINE_LENGTH_MAX, MORE_MEMORY } from "./memory.ts";
+import { markUndecoded } from "../../core/base/undecoded.ts";
 import { printable } from "../../core/base/printable.ts";
 
 /** An import keeps all nodes in memory. */
@@ -22,10 +23,11 @@ export async function readRecords(file: string, take: (text: string) => void): P
   if (stat.size > BYTES_MAX) throw new CommandError(`${file}: ${TOO_LARGE}`);
   let [number, first] = [0, 0];
   let open: OpenObject | undefined;
+  const validity = new Validity();
   try {
-    for await (const untrimmed of readLines(plainBytes(file))) {
+    for await (const untrimmed of readLines(validity.check(plainBytes(file)))) {
       number++;
-      const line = untrimmed.trim();
+      const line = (validity.isUtf8 ? untrimmed : markUndecoded(untrimmed)).trim();
       if (line === "") continue;
       if (open === undefined) first = number;
       if (line === "{" || line.length > STRUCTURE_MAX) open ??= new OpenObject();
@@ -40,6 +42,24 @@ export async function readRecords(file: string, take: (text: string) => void): P
       throw new CommandError(`${file} is a gzip file that is damaged or cut short: ${message}`);
     const isOfFile = error instanceof CommandError || (code !== undefined && "syscall" in (error as Error));
     throw new CommandError(printable(`${file}${isOfFile ? "" : `, line ${first}`}: ${message}`));
+  }
+}
+
+/** In valid UTF-8, U+FFFD is data: exports of 0.5.0 and 0.6.0 have it without an escape, and so has the output of `jq`. */
+class Validity {
+  /** The chunks so far are valid. */
+  isUtf8 = true;
+
+  async *check(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    const decoder = new TextDecoder("utf-8", { fatal: true });
+    for await (const chunk of chunks) {
+      try {
+        if (this.isUtf8) decoder.decode(chunk, { stream: true });
+      } catch {
+        this.isUtf8 = false;
+      }
+      yield chunk;
+    }
   }
 }
 

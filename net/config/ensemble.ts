@@ -13,7 +13,7 @@ import type { ConfigDraft } from "./rows.ts";
 import { addressProblems, misreadLine, mistakeIn } from "./member-lines.ts";
 import { parseProperties } from "./properties.ts";
 import { describeSystemError } from "../system/system-error.ts";
-import { decodeText } from "../system/read-file.ts";
+import { decodeStoredText } from "../system/decode.ts";
 import { ExitCode } from "../system/start-error.ts";
 import { isWindowsPath, shellQuote } from "../../core/base/printable.ts";
 import { splitAddress } from "../host/tcp.ts";
@@ -151,7 +151,7 @@ function readDynamicFile(given: string, draft: ConfigDraft, source: ConfigSource
   const file = locate(given, source.file);
   let text: string;
   try {
-    text = decodeText(fs.readFileSync(file));
+    text = decodeStoredText(fs.readFileSync(file));
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
     return complain(
@@ -214,7 +214,7 @@ function locate(given: string, configFile: string | undefined): string {
 
 function readText(file: string): string | undefined {
   try {
-    return decodeText(fs.readFileSync(file));
+    return decodeStoredText(fs.readFileSync(file));
   } catch {
     return undefined;
   }

@@ -1,4 +1,5 @@
 /** The syntax of Java property files, with line numbers (Java: java.util.Properties). */
+import { hasUndecoded, UNDECODED } from "../../core/base/undecoded.ts";
 
 export interface Property {
   readonly key: string;
@@ -34,6 +35,7 @@ export function parseProperties(text: string): Properties {
       if (i + 1 === lines.length) break;
       logical += lines[++i]!.replace(BLANK, "");
     }
+    if (hasUndecoded(logical)) return { kind: "malformed", line, reason: UNDECODED };
     const [rawKey, rawValue] = split(logical);
     const key = unescape(rawKey);
     const value = unescape(rawValue);

@@ -1,7 +1,7 @@
 /** Whether a reconfiguration can store its result: it adds files beside zoo.cfg, and renames one over it. */
-import { isUtf8 } from "node:buffer";
 import fs from "node:fs";
 import path from "node:path";
+import { isUtf16 } from "../system/decode.ts";
 import { isWritableDirectory } from "../system/directories.ts";
 
 const RISK = "so a restart would bring back the members from before a reconfig, which can cost the quorum";
@@ -16,14 +16,11 @@ export function whyNotRewritable(file: string, mounts: string = readMounts()): s
   return undefined;
 }
 
-/** The server adds a line in UTF-8 that names the directory. Says so if the file's encoding would garble that line. */
+/** The server edits the file's bytes, and adds a line in UTF-8. Says so if that would damage the file. */
 export function whyGarbled(file: string): string | undefined {
   // Reading a pipe again would block.
-  if (!fs.statSync(file).isFile()) return undefined;
-  const bytes = fs.readFileSync(file);
-  const isUtf16 = ["fffe", "feff"].includes(bytes.toString("hex", 0, 2));
-  if (isUtf8(bytes) || !(isUtf16 || /\P{ASCII}/u.test(file))) return undefined;
-  return `the server rewrites ${file}, and would damage it because it is not in UTF-8; save it as UTF-8`;
+  if (!fs.statSync(file).isFile() || !isUtf16(fs.readFileSync(file))) return undefined;
+  return `the server rewrites ${file}, and would damage it because it is in UTF-16; save it as UTF-8`;
 }
 
 function readMounts(): string {

@@ -1,7 +1,7 @@
 /** The file `myid`. */
 import fs from "node:fs";
 import path from "node:path";
-import { decodeText } from "../system/read-file.ts";
+import { decodeText } from "../system/decode.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
 
 /**

@@ -2,7 +2,7 @@
 import type { Findings } from "../config/findings.ts";
 import { parseProperties } from "../config/properties.ts";
 import type { Property } from "../config/properties.ts";
-import { readTextFile } from "../system/read-file.ts";
+import { readValueFile } from "../system/read-file.ts";
 import { isFileKey, systemProperties, withoutPrefix } from "../config/system-properties.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { chooseImage } from "./image.ts";
@@ -142,7 +142,7 @@ function givenVariables(env: Environment, findings: Findings): Map<string, strin
     const file = given.get(`${variable}_FILE`);
     if (file === undefined) continue;
     given.delete(`${variable}_FILE`);
-    const value = findings.attempt(() => readTextFile(file, `${variable}_FILE`).trim());
+    const value = findings.attempt(() => readValueFile(file, `${variable}_FILE`).trim());
     if (value) given.set(variable, value);
   }
   return given;

@@ -1,4 +1,5 @@
 /** Parses JAAS files: `Section { login.Module flag key="value" …; };`. Java: sun.security.provider.ConfigFile. */
+import { hasUndecoded } from "../../core/base/undecoded.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
 
 export interface LoginModule {
@@ -9,6 +10,10 @@ export type Jaas = ReadonlyMap<string, readonly LoginModule[]>;
 
 const TOKEN =
   /(\s+|\/\*[^]*?\*\/|\/(?!\*).*)|"(?:[^"\\\n]|\\.){0,8192}"|'(?:[^'\\\n]|\\.){0,8192}'|[\w$.*\u00a1-\uffff-]+|[{};=]/y;
+/** JAAS has only octal escapes. */
+const UNDECODED =
+  "a value has U+FFFD, which stands for bytes that are not UTF-8. Type the character again, and save the file as UTF-8. " +
+  String.raw`Or write its octal escape in quotes, such as \351 for é`;
 const ESCAPES: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
 
 /** Expands `${name}` from `properties`. Throws a {@link StartError}, which never quotes the text: it holds passwords. */
@@ -23,7 +28,7 @@ export function parseJaas(text: string, file: string, properties: ReadonlyMap<st
       TOKEN.lastIndex = start;
       const match = TOKEN.exec(text) ?? fail("unexpected character, or an unclosed quote or comment");
       end = TOKEN.lastIndex;
-      if (match[1] === undefined) return match[0];
+      if (match[1] === undefined) return hasUndecoded(match[0]) ? fail(UNDECODED) : match[0];
     }
     return "";
   };

@@ -1,5 +1,7 @@
 /** Reads the small files that configure a server: zoo.cfg, JAAS files, key stores and passwords. */
 import fs from "node:fs";
+import { hasUndecoded } from "../../core/base/undecoded.ts";
+import { decodeText } from "./decode.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
 const BYTES_MAX = 4 * 1024 * 1024;
@@ -15,8 +17,7 @@ export function readSmallFile(file: string, where?: string): Buffer {
     return readBounded(file);
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
-    const subject = where === undefined ? file : `${where}: ${file}`;
-    throw new StartError(`${subject}: cannot be read: ${REASONS[code] ?? message}`, ExitCode.invocation);
+    throw new StartError(`${subjectOf(file, where)}: cannot be read: ${REASONS[code] ?? message}`, ExitCode.invocation);
   }
 }
 
@@ -39,13 +40,14 @@ export function readTextFile(file: string, where?: string): string {
   return decodeText(readSmallFile(file, where));
 }
 
-/** UTF-8, or UTF-16 with a byte order mark. Anything else is Latin-1, as for Java's property files. */
-export function decodeText(bytes: Buffer): string {
-  const mark = bytes.toString("hex", 0, 2);
-  const encoding = mark === "fffe" ? "utf-16le" : mark === "feff" ? "utf-16be" : "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    return bytes.toString("latin1");
-  }
+/** For a file that is one value, such as a password. Throws {@link StartError} if it has lost a character. */
+export function readValueFile(file: string, where?: string): string {
+  const text = readTextFile(file, where);
+  if (!hasUndecoded(text)) return text;
+  const problem = "has U+FFFD, which stands for bytes that are not UTF-8. Type its text again, and save it as UTF-8";
+  throw new StartError(`${subjectOf(file, where)}: ${problem}`, ExitCode.invocation);
+}
+
+function subjectOf(file: string, where: string | undefined): string {
+  return where === undefined ? file : `${where}: ${file}`;
 }

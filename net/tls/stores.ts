@@ -5,7 +5,8 @@
 import { X509Certificate } from "node:crypto";
 import type { KeyObject } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
-import { readSmallFile } from "../system/read-file.ts";
+import { decodeText } from "../system/decode.ts";
+import { readSmallFile, readValueFile } from "../system/read-file.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
 import { decryptJksKey, isJks, readJks } from "./jks.ts";
 import { readPkcs12Certificates, readPkcs12Identity } from "./pkcs12.ts";
@@ -45,7 +46,7 @@ export function loadStore(store: Store, settings: TlsSettings, { prefix, where }
       return `cannot be decoded: ${(error as Error).message}`;
     }
   };
-  const text = passwordFile === undefined ? undefined : readSmallFile(passwordFile, where(passwordKey)).toString();
+  const text = passwordFile === undefined ? undefined : readValueFile(passwordFile, where(passwordKey));
   let loaded = load(text?.trimEnd() ?? settings[`${store}Password`]);
   // Java removes only the final line break, so a password may end in blanks.
   if (text !== undefined && typeof loaded !== "string" && "kind" in loaded) loaded = load(text.replace(/\n$/, ""));
@@ -65,11 +66,12 @@ function loadIdentity(bytes: Buffer, password = ""): Loaded {
     const key = decryptJksKey(entry.key!, password);
     return key === undefined ? "the key's password differs from the store's" : identity(key, entry.chain.map(toPem));
   }
-  if (isPem(bytes)) {
-    const missing = ["PRIVATE KEY", "CERTIFICATE"].find((part) => !bytes.includes(`${part}-----`));
+  const pem = pemOf(bytes);
+  if (pem !== undefined) {
+    const missing = ["PRIVATE KEY", "CERTIFICATE"].find((part) => !pem.includes(`${part}-----`));
     if (missing !== undefined)
       return `holds no ${missing.toLowerCase()}; a PEM key store needs the key and its certificate in one file`;
-    return { key: bytes, cert: bytes, passphrase: password };
+    return { key: pem, cert: pem, passphrase: password };
   }
   const read = readPkcs12Identity(bytes, password);
   return read.kind === "identity" ? identity(read.key, read.chain.map(String)) : read;
@@ -91,8 +93,9 @@ function loadTrust(bytes: Buffer, password: string | undefined, withKeyEntries: 
     const trusted = entries.filter(({ key }) => key === undefined || withKeyEntries);
     return trust(trusted.flatMap(({ chain }) => chain.slice(0, 1)).map(toPem), NO_TRUSTED_ENTRY);
   }
-  if (isPem(bytes)) {
-    const blocks = bytes.toString().match(PEM_CERTIFICATE) ?? [];
+  const pem = pemOf(bytes);
+  if (pem !== undefined) {
+    const blocks = pem.match(PEM_CERTIFICATE) ?? [];
     // Node would skip a damaged certificate without an error.
     for (const block of blocks) toPem(block);
     return trust(blocks, "holds no certificate");
@@ -112,8 +115,10 @@ export function chainOf({ cert }: SecureContextOptions): X509Certificate[] {
   return (String(cert ?? "").match(PEM_CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem));
 }
 
-function isPem(bytes: Buffer): boolean {
-  return bytes.includes("-----BEGIN ");
+/** The text of a PEM file. Undefined for any other file. */
+function pemOf(bytes: Buffer): string | undefined {
+  const text = decodeText(bytes);
+  return text.includes("-----BEGIN ") ? text : undefined;
 }
 
 function toPem(certificate: Buffer | string): string {

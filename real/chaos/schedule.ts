@@ -4,6 +4,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { Planned } from "../control/records.ts";
 import { FAULTS_MAX, plannedSchema } from "../control/records.ts";
+import { decodeStoredText } from "../../net/system/decode.ts";
 import { parseJson } from "../../sim/base/json.ts";
 import type { Schema } from "../../sim/base/schema.ts";
 import { atMost, exactly, flag, natural, plain, read } from "../../sim/base/schema.ts";
@@ -84,9 +85,7 @@ export function readSchedule(file: string, given: Partial<Settings>, others: num
     if (stat === undefined) throw new Error("no such file");
     if (!stat.isFile()) throw new Error("not a regular file");
     if (stat.size > FILE_BYTES_MAX) throw new Error(`larger than ${FILE_BYTES_MAX} bytes`);
-    const bytes = readFileSync(file);
-    // PowerShell redirects output as UTF-16.
-    input = parseJson(bytes.toString(bytes[0] === 0xff ? "utf16le" : "utf8"));
+    input = parseJson(decodeStoredText(readFileSync(file)));
   } catch (error) {
     throw refuse(`${error instanceof SyntaxError ? "not JSON: " : ""}${(error as Error).message}`);
   }

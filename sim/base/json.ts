@@ -1,10 +1,15 @@
 /** JSON as people edit it: comments, trailing commas and a byte-order mark are accepted. */
 import type { ParseError } from "jsonc-parser";
-import { getNodeValue, parseTree, printParseErrorCode, visit } from "jsonc-parser";
+import { getNodeValue, parseTree, printParseErrorCode, stripComments, visit } from "jsonc-parser";
+import { hasUndecoded, UNDECODED } from "../../core/base/undecoded.ts";
 
-/** Throws a SyntaxError that begins with the line and column. */
+const LINE_END = /\r\n?|\n/;
+
+/** Throws a SyntaxError that begins with the line. */
 export function parseJson(json: string): unknown {
   const text = json.replace(/^\uFEFF/, "");
+  const undecoded = hasUndecoded(text) ? stripComments(text, " ").split(LINE_END).findIndex(hasUndecoded) : -1;
+  if (undecoded >= 0) throw new SyntaxError(`line ${undecoded + 1}: ${UNDECODED}`);
   try {
     return JSON.parse(text);
   } catch {
@@ -15,7 +20,7 @@ export function parseJson(json: string): unknown {
   const [first] = errors;
   // The parser's objects have no prototype.
   if (first === undefined) return JSON.parse(JSON.stringify(getNodeValue(tree!)));
-  const lines = text.slice(0, first.offset).split(/\r\n?|\n/);
+  const lines = text.slice(0, first.offset).split(LINE_END);
   const what = printParseErrorCode(first.error)
     .replace(/\B[A-Z]/g, " $&")
     .toLowerCase();

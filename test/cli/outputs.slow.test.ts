@@ -117,6 +117,14 @@ function edit(name) {
   return read(name);
 }
 
+test("replay --save keeps the bytes of an scenario that was edited in Latin-1", () => {
+  run("replay a.json --save latin.json");
+  const edited = Buffer.from(read("latin.json").replace("/a", "/café"), "latin1");
+  fs.writeFileSync(at("latin.json"), edited);
+  const [, copy] = / is kept in (\S+)/.exec(run("replay --save latin.json a.json").stdout);
+  expect(fs.readFileSync(at(copy))).toEqual(edited);
+});
+
 test("replay --save keeps a copy of a saved scenario whose values were edited", () => {
   expect(copiesOf("replay a.json --save mine.json")).toEqual([]);
   const edited = edit("mine.json");

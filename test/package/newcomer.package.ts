@@ -93,7 +93,8 @@ test("the npm package contains the built code, the docs and the sources that the
   const linked = ["core/actor.ts", "test/properties/linearizable-operations.ts", "test/properties/watches.ts"];
   const all = packed.files.map((file) => file.path);
   expect(all).toEqual(expect.arrayContaining(linked));
-  const paths = all.filter((file) => !linked.includes(file));
+  const isBundled = (file) => /^node_modules\/(encoding-sniffer|@exodus\/bytes)\//.test(file);
+  const paths = all.filter((file) => !linked.includes(file) && !isBundled(file));
   const expected =
     /^(dist\/(?!test\/|api\/).*(\.[cm]?js|\.d\.[cm]?ts)|(dist\/viewer\/assets|docs|deploy|examples)\/.*|(README|CHANGELOG|SECURITY)\.md|LICENSE|package\.json)$/;
   expect(paths.filter((file) => !expected.test(file))).toEqual(["dist/scenario.schema.json", "packaging/start.mjs"]);

@@ -5,7 +5,7 @@ import path from "node:path";
 import { inspect } from "node:util";
 import { deserialize, serialize } from "node:v8";
 import * as v from "valibot";
-import { decodeText } from "../../net/system/read-file.ts";
+import { decodeStoredText } from "../../net/system/decode.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { VERSION } from "../../real/version.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
@@ -151,7 +151,7 @@ export function decodeValues(encoded: string): unknown {
 export function readRun(file: string): SavedRun {
   let input: unknown;
   try {
-    input = parseJson(decodeText(readFileSync(file)));
+    input = parseJson(decodeStoredText(readFileSync(file)));
   } catch (error) {
     throw new Error(`cannot read the saved run: ${(error as Error).message} (${path.resolve(file)})`, { cause: error });
   }

@@ -141,6 +141,21 @@ test("an export that PowerShell has saved is imported", async () => {
   fs.writeFileSync(file, Buffer.from(`\ufeff${linesOf(node("/a", { data: "é" })).join("\r\n")}\r\n\r\n`, "utf16le"));
   await run("import", "-y", file);
   expect(await text("/a")).toBe("é");
+  fs.writeFileSync(file, fs.readFileSync(file).subarray(2));
+  expect((await run("import", "-y", file)).text).toContain("UTF-16 without a byte order mark");
+});
+
+test("U+FFFD is data in an export that is valid UTF-8, and is refused in one that is not", async () => {
+  const { run, file, text } = await setUp();
+  const content = (data) => linesOf(node("/a", { data })).join("\n");
+  fs.writeFileSync(file, content("café"), "latin1");
+  expect(await run("import", "-y", file)).toEqual({
+    code: 1,
+    text: expect.stringMatching(/line 2: .*U\+FFFD.*\\u00e9/),
+  });
+  fs.writeFileSync(file, content("caf\ufffd"));
+  await run("import", "-y", file);
+  expect(await text("/a")).toBe("caf\ufffd");
 });
 
 test("an export is ASCII, and is read indented or gzipped", async () => {

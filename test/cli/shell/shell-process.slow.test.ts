@@ -92,6 +92,13 @@ test("shell: a pipe gets control characters unchanged, and a refused line is nam
   ]);
 });
 
+test("shell: a script in UTF-16 without a byte order mark is refused for that cause", { timeout: 30_000 }, async () => {
+  const shell = new Shell(process.execPath, [COMMAND, "shell", "-server", `127.0.0.1:${server.clientPort!}`]);
+  shell.child.stdin!.end(Buffer.from("create /unmarked", "utf16le"));
+  expect(await shell.ended).toBe(1);
+  expect(shell.output).toContain("Line 1 was not run: it has NUL characters, as UTF-16 without a byte order mark has");
+});
+
 test("shell: an argument that is not UTF-8 is refused", { timeout: 30_000 }, async () => {
   const words = [process.execPath, COMMAND, "shell", "-server", `127.0.0.1:${server.clientPort!}`, "create", "/city"];
   const shell = new Shell("sh", ["-c", `"$@" "$(printf 'Z\\374rich')"`, "sh", ...words]);

@@ -4,7 +4,8 @@ import { say } from "../../../cli/data/records.ts";
 import { clientConfig, membersOf } from "../../../cli/shell/ensemble.ts";
 import { formatDate, formatPerms, hexDump, parseAcl } from "../../../cli/shell/format.ts";
 import { parseArguments, scanWords, UsageError } from "../../../cli/shell/parse.ts";
-import { hasUndecoded, readScript } from "../../../cli/shell/script.ts";
+import { readScript } from "../../../cli/shell/script.ts";
+import { hasUndecoded } from "../../../core/base/undecoded.ts";
 import type { Entry } from "../../../cli/shell/script.ts";
 import { escapeControls } from "../../../core/base/printable.ts";
 
@@ -72,26 +73,26 @@ async function entriesOf(bytes: Buffer, chunkSize = bytes.length): Promise<Entry
 }
 
 test.each([
-  ["UTF-8", (text: string) => Buffer.from(text)],
-  ["UTF-16LE", (text: string) => Buffer.from(text, "utf16le")],
-  ["UTF-16BE", (text: string) => Buffer.from(text, "utf16le").swap16()],
-])("shell script: %s gives the same commands with any mark, line end and chunk size", async (_, encode) => {
-  const script = ["# 'tis a comment", "set /a '{", "", "# Zürich \u010a\ufffd😀", "}'", "set /b it's"];
-  for (const mark of ["", "\ufeff"])
-    for (const end of ["\n", "\r\n", "\r"])
-      for (const size of [1, 3, 1000])
-        expect(await entriesOf(encode(mark + script.join(end)), size)).toEqual([
-          { text: script[0], line: 1 },
-          { text: script.slice(1, 5).join("\n"), line: 2 },
-          { text: script[5], line: 6 },
-        ]);
+  ["UTF-8", (text) => Buffer.from(text)],
+  ["UTF-8 with a mark", (text) => Buffer.from(`\ufeff${text}`)],
+  ["UTF-16LE", (text) => Buffer.from(`\ufeff${text}`, "utf16le")],
+  ["UTF-16BE", (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16()],
+])("shell script: %s gives the same commands with any line end and chunk size", async (_, encode) => {
+  const script = ["# 'tis a comment", "set /a '{", "", "# Zürich \u010a\ufeff😀", "}'", "set /b it's"];
+  for (const end of ["\n", "\r\n", "\r"])
+    for (const size of [1, 3, 1000])
+      expect(await entriesOf(encode(script.join(end)), size)).toEqual([
+        { text: script[0], line: 1 },
+        { text: script.slice(1, 5).join("\n"), line: 2 },
+        { text: script[5], line: 6 },
+      ]);
 });
 
-test("shell script: only a line with invalid bytes, or with half a UTF-16 unit, is marked", async () => {
+test("shell script: only a line with invalid bytes, half a UTF-16 unit or U+FFFD is marked", async () => {
   const marked = async (bytes: Buffer) => (await entriesOf(bytes)).map(({ text }) => hasUndecoded(text));
-  const mixed = Buffer.concat([Buffer.from("set /a ü\n", "latin1"), Buffer.from("set /a ü😀\ufffd\n")]);
-  expect(await marked(mixed)).toEqual([true, false]);
-  expect(await marked(Buffer.from("ls /\nset /a bc", "utf16le").subarray(0, -1))).toEqual([false, true]);
+  const mixed = Buffer.concat([Buffer.from("set /a ü\n", "latin1"), Buffer.from("set /a ü😀\nset /a \ufffd\n")]);
+  expect(await marked(mixed)).toEqual([true, false, true]);
+  expect(await marked(Buffer.from("\ufeffls /\nset /a bc", "utf16le").subarray(0, -1))).toEqual([false, true]);
 });
 
 test("shell output: C0, C1 and bidirectional controls are escaped, but not tabs, line ends or letters", () => {

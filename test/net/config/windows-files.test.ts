@@ -50,9 +50,20 @@ test("encodings: with reconfigEnabled, a zoo.cfg that the rewrite would damage i
   const text = `# café\n${fs.readFileSync(site.file, "utf8")}`;
   const read = (name: string, bytes: Buffer) => (): unknown => readConfigFile(site.write(name, bytes));
   expect(read("zoo.cfg", utf16(text))).toThrow("save it as UTF-8");
-  expect(read("Zoë/zoo.cfg", Buffer.from(text, "latin1"))).toThrow("save it as UTF-8");
+  expect(read("Zoë/zoo.cfg", Buffer.from(text, "latin1"))).not.toThrow();
   expect(read("Zoë/zoo.cfg", Buffer.from(`\uFEFF${text}`))).not.toThrow();
   expect(read("zoo.cfg", utf16(text.replace("reconfigEnabled=true", "")))).not.toThrow();
+});
+
+test("encodings: a Latin-1 byte changes nothing in a comment, and is refused in a value, with a working escape", () => {
+  const site = new Site();
+  const read = (text) => readConfigFile(site.write("zoo.cfg", Buffer.from(text, "latin1")));
+  const utf8 = Buffer.from("café").toString("latin1");
+  const clean = read(`dataDir=${utf8}\nclientPort=0`);
+  expect(clean.dataDir).toMatch(/café$/);
+  expect(read(`# café\ndataDir=${utf8}\nclientPort=0`).dataDir).toBe(clean.dataDir);
+  expect(() => read("# café\ndataDir=café\nclientPort=0")).toThrow(/zoo\.cfg:2: a value has U\+FFFD.*\\u00e9 for é/);
+  expect(read("dataDir=caf\\u00e9\nclientPort=0").dataDir).toBe(clean.dataDir);
 });
 
 test("doctor: ends if the drive of dataDir does not exist", async () => {

@@ -48,6 +48,17 @@ test("a damaged certificate in a PEM trust store is refused", () => {
   expect(() => load({ trustStore })).toThrow("cannot be decoded");
 });
 
+test("a PEM store and a password file may be in UTF-16, as PowerShell's redirection writes them", () => {
+  const site = new Site();
+  const inUtf16 = (name, text) => site.write(name, Buffer.from(`\ufeff${text}`, "utf16le"));
+  const { key, cert } = load({ keyStore: certificate("company.p12"), keyStorePassword: "secret" });
+  const keyStorePasswordPath = inUtf16("password", "secret\r\n");
+  expect(load({ keyStore: certificate("company.p12"), keyStorePasswordPath })).toMatchObject({ key, cert });
+  expect(load({ keyStore: inUtf16("key.pem", key + cert) })).toMatchObject({ key: key + cert, cert: key + cert });
+  const trustStore = inUtf16("ca.pem", String(read("ca.pem")));
+  expect(load({ trustStore })).toEqual(load({ trustStore: certificate("ca.pem") }));
+});
+
 test("a PKCS12 key store may hold a secret key, or have a password beyond ASCII", () => {
   expect(load({ keyStore: certificate("key-and-trust.p12"), keyStorePassword: "secret" }).cert).toBe(
     load({ keyStore: certificate("company.p12"), keyStorePassword: "secret" }).cert,
