@@ -14,7 +14,7 @@
  * Java: ZooKeeperServerMain, QuorumPeerMain.
  */
 import type { Facts } from "../core/actor.ts";
-import { warnOfUnknownOptions } from "../core/base/warnings.ts";
+import { requireKnownOptions } from "../core/base/options.ts";
 import { configFromSettings, readConfigFile } from "./config/file.ts";
 import type { ServeConfig, Settings } from "./config/file.ts";
 import { Findings } from "./config/findings.ts";
@@ -28,7 +28,7 @@ import { factsOf } from "./logging/plain-logger.ts";
 import type { PlainLogger } from "./logging/plain-logger.ts";
 import { logBinding, portsOf } from "./server/listeners.ts";
 import { release } from "./monitoring/description.ts";
-import { ExitCode } from "./system/start-error.ts";
+import { ExitCode, StartError } from "./system/start-error.ts";
 import { asConfigError, asStartError } from "./system/system-error.ts";
 import { volumeWarnings } from "./directories/volume-size.ts";
 
@@ -88,7 +88,8 @@ export async function startServer(
 }
 
 async function start(serve: ServeConfig, options: StartOptions): Promise<RunningServer> {
-  warnOfUnknownOptions("startServer", options, { facts: true, logger: true });
+  const refuse = (problem: string): Error => new StartError(problem, ExitCode.invocation);
+  requireKnownOptions("startServer", options, { facts: true, logger: true }, refuse);
   const facts = factsOf(options.logger, options.facts);
   logIdentity(serve, facts);
   for (const note of serve.notes) facts.log("info", note);

@@ -10,8 +10,9 @@ import { serversOf } from "../sim/scenario/scenario.ts";
 import { EventLog } from "../sim/timeline/event-log.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
 import { formatResults } from "./client-results.ts";
-import type { OptionNames } from "../core/base/warnings.ts";
-import { warnOfUnknownName, warnOfUnknownOptions } from "../core/base/warnings.ts";
+import type { OptionNames } from "../core/base/options.ts";
+import { requireKnownOptions } from "../core/base/options.ts";
+import { warnOfUnknownName } from "../core/base/warnings.ts";
 import { RUN_OPTIONS } from "../sim/run/report.ts";
 import { runChecked } from "../sim/scenario/checked.ts";
 import { departuresOf } from "../sim/run/account-notes.ts";
@@ -42,7 +43,7 @@ export interface NamedScenarioReport extends Report {
 
 /** Runs the scenario, and also checks the protocol branches and client results that the entry expects. */
 export function runNamedScenario(entry: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
-  warnOfUnknownOptions("runNamedScenario", options, RUN_OPTIONS);
+  requireKnownOptions("runNamedScenario", options, RUN_OPTIONS);
   validateEntry(entry);
   const runOptions = checkedOptions(options);
   return runChecked(entry.scenario, (scenario) => runEntry({ ...entry, scenario }, runOptions));
@@ -62,7 +63,7 @@ const ALL_MARKS: readonly Mark[] = [...MARKS, "log cut by its operator"];
 function validateEntry(entry: NamedScenario): void {
   if (entry?.scenario === undefined)
     throw new TypeError("expected an entry of the catalogue; findScenario returns undefined for an unknown name");
-  warnOfUnknownOptions("A named scenario", entry, ENTRY_FIELDS);
+  requireKnownOptions("A named scenario", entry, ENTRY_FIELDS);
   for (const mark of entry.never ?? []) warnOfUnknownName("runNamedScenario", "mark", mark, ALL_MARKS);
 }
 

@@ -20,7 +20,7 @@ import { streamOf } from "./for-all/library.ts";
 import { drawClientFaults, GENERATED } from "./faults/faults.ts";
 import { simplerThan } from "./report/shrink.ts";
 import { KINDS_BY_NAME } from "./faults/point-faults.ts";
-import { knownOptions, warnOfUnknownOptions } from "../core/base/warnings.ts";
+import { knownOptions, requireKnownOptions } from "../core/base/options.ts";
 import "./register.ts";
 
 export { forAll } from "./for-all/for-all.ts";
@@ -48,7 +48,7 @@ const FAULTS_OPTIONS = { clients: true, servers: true, only: true, within: true,
 
 /** A fault schedule for the `faults` option. Shrinks to fewer and simpler faults. */
 export function faults(options: FaultsOptions): fc.Arbitrary<ScheduledFault[]> {
-  warnOfUnknownOptions("faults", options, FAULTS_OPTIONS);
+  requireKnownOptions("faults", options, FAULTS_OPTIONS);
   if (typeof options.clients === "string")
     throw new TypeError(`faults: clients must be a list of names, such as ["ann"]`);
   const mark = (schedule: ScheduledFault[]): ScheduledFault[] => {
@@ -69,9 +69,7 @@ export interface ScenariosOptions
 
 /** A scenario for `runScenario` of `vivarium/sim`: {@link steps} for each client, {@link faults}, and a seed for latencies. */
 export function scenarios(options: ScenariosOptions = {}): fc.Arbitrary<Scenario> {
-  // `maxLength` is missing from the type, but has always reached `steps` and `faults`.
-  const known = { ops: true, servers: true, only: true, within: true, clients: true, maxLength: true } as const;
-  warnOfUnknownOptions("scenarios", options, known);
+  requireKnownOptions("scenarios", options, { ops: true, servers: true, only: true, within: true, clients: true });
   const { clients = 3, servers = 3, within = 3000 } = options;
   if (!(clients >= 0)) throw new TypeError("scenarios: clients must be a number of clients, such as 3");
   const names = Array.from({ length: clients }, (_, i) => `client${i + 1}`);

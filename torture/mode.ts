@@ -1,7 +1,7 @@
 import type { RunPlan } from "../testing/state/plan.ts";
 import type { World } from "../testing/index.ts";
 import type { Adapter } from "./adapter.ts";
-import type { OptionNames } from "../core/base/warnings.ts";
+import type { OptionNames } from "../core/base/options.ts";
 import { warnOfUnknownName } from "../core/base/warnings.ts";
 import type { Recipes } from "./recipes.ts";
 

@@ -27,11 +27,16 @@ export function validateArguments(history: History, model: AnyModel, limits: Sea
 function validateLimits(limits: SearchLimits): void {
   if (typeof limits !== "object")
     return warnOnce(`The linearizability checker ignores a ${typeof limits} in place of its options. Pass { steps }.`);
+  // As in core/base/options.ts, a class instance may have fields of its own.
+  const prototype: unknown = Object.getPrototypeOf(limits);
+  const isInstance = prototype !== null && Object.getPrototypeOf(prototype) !== null;
   for (const [name, value] of Object.entries(limits)) {
     if (value === undefined) continue;
-    if (name !== "steps")
-      warnOnce(`The linearizability checker ignores the unknown option "${name}". Its only option is "steps".`);
-    else if (Number.isNaN(Number(value))) throw new TypeError(`the option steps must be a number, not ${value}`);
+    if (name !== "steps") {
+      const problem = `The linearizability checker has no option "${name}". Its only option is steps.`;
+      if (isInstance) warnOnce(problem);
+      else throw new TypeError(problem);
+    } else if (Number.isNaN(Number(value))) throw new TypeError(`the option steps must be a number, not ${value}`);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Aborting calls, without depending on the platform's AbortSignal. */
-import { isEventFor, warnOnce } from "../base/warnings.ts";
+import { isPlainObject, warnOfUnknownOptions } from "../base/options.ts";
+import { warnOnce } from "../base/warnings.ts";
 import type { Completion } from "./calls.ts";
 import type { ZooKeeperError } from "./errors.ts";
 
@@ -15,16 +16,31 @@ export interface AbortSignalLike {
   removeEventListener(type: "abort", listener: () => void): void;
 }
 
-/** The signal of a function that connects or closes. Anything else only warns, since earlier releases ignored it. */
+/** The option `signal`. Anything but a signal is ignored with a warning. */
 export function usableSignal<Signal extends AbortSignalLike>(
   subject: string,
   options: { readonly signal?: Signal | undefined } | undefined,
 ): Signal | undefined {
   const signal = options?.signal ?? undefined;
   if (signal === undefined || typeof signal.addEventListener === "function") return signal;
-  if (!isEventFor(subject, options))
-    warnOnce(`${subject} ignores the option "signal": it is no AbortSignal, such as controller.signal.`);
+  warnOnce(`${subject} ignores the option "signal": it is no AbortSignal, such as controller.signal.`);
   return undefined;
+}
+
+/**
+ * The signal of a `close` or `release`. They refuse no argument, because a session or a lock would then be left open. As
+ * listeners they get a signal's name, an error or an event, which cause no warning either.
+ */
+export function closingSignalOf<Signal extends AbortSignalLike>(
+  subject: string,
+  options: { readonly signal?: Signal | undefined } | undefined,
+): Signal | undefined {
+  if (isPlainObject(options) || "aborted" in Object(options)) {
+    warnOfUnknownOptions(subject, options, { signal: true });
+    return usableSignal(subject, options);
+  }
+  const signal = (options as { readonly signal?: Signal } | undefined)?.signal;
+  return typeof signal?.addEventListener === "function" ? signal : undefined;
 }
 
 /** A minimal AbortController and its signal in one object, since not every runtime has `AbortController`. */

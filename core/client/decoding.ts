@@ -5,7 +5,7 @@ import type { Operation } from "./operations.ts";
 
 export type Decode = (bytes: Uint8Array) => Uint8Array | string;
 
-/** Undefined if the data stays bytes. Another encoding only warns, since earlier releases ignored the option. */
+/** Undefined if the data stays bytes. Another encoding is ignored with a warning. */
 export function decoderOf(encoding: unknown): ((bytes: Uint8Array) => string) | undefined {
   if (encoding === undefined || encoding === null) return undefined;
   if (typeof encoding === "string" && /^utf-?8$/i.test(encoding)) return toText;

@@ -1,13 +1,12 @@
 /** Turns the calls of a {@link ZooKeeper} into events of its state machine, and their outcomes into promises. */
 import type { Context } from "../actor.ts";
-import { warnOfUnknownOptions } from "../base/warnings.ts";
-import type { OptionNames } from "../base/warnings.ts";
+import type { OptionNames } from "../base/options.ts";
 import { Aborts } from "./aborting.ts";
 import { AHEAD } from "./calls.ts";
 import type { Completion, Queueing } from "./calls.ts";
 import type { Client } from "./client.ts";
 import { later, Pending, restack, runIn } from "./delivery.ts";
-import { requireOptions } from "./errors.ts";
+import { requireOptionNames, requireOptions } from "./errors.ts";
 import type { ZooKeeperError } from "./errors.ts";
 import { isFinal } from "./events.ts";
 import type { HostOf, InContext } from "./host.ts";
@@ -70,9 +69,12 @@ export class Dispatcher<Owner> {
     const pending = new Pending<T>(this, this.#observe(method, path));
     let completion: Completion<T> = pending;
     try {
-      if (options !== undefined) completion = this.#abortable(completion, options);
+      if (options !== undefined) {
+        requireOptions(options);
+        requireOptionNames(method, options, known);
+        completion = this.#abortable(completion, options);
+      }
       begin(completion, work, options);
-      if (options !== undefined) warnOfUnknownOptions(method, options, known);
     } catch (error) {
       // oxlint-disable-next-line typescript/unbound-method -- It only names a stack frame.
       restack(error, this.#start);
@@ -88,7 +90,6 @@ export class Dispatcher<Owner> {
   }
 
   #abortable<T>(completion: Completion<T>, options: CallOptions): Completion<T> {
-    requireOptions(options);
     const signal = options?.signal;
     if (signal === undefined) return completion;
     if (signal.aborted) throw signal.reason;

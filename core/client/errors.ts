@@ -1,3 +1,5 @@
+import { requireKnownOptions } from "../base/options.ts";
+import type { OptionNames } from "../base/options.ts";
 import { Code, codeName } from "../protocol/codes.ts";
 import { recognizeCopies } from "./copies.ts";
 
@@ -80,6 +82,15 @@ export function isConnectionLost(
 /** An error for a bad argument, raised before anything is sent. */
 export function badArguments(detail: string, path?: string): ZooKeeperError {
   return new ZooKeeperError(Code.BADARGUMENTS, path, detail);
+}
+
+/** As {@link requireKnownOptions}, and throws `BADARGUMENTS`. */
+export function requireOptionNames<T extends object>(
+  subject: string,
+  options: T | undefined,
+  known: OptionNames<NoInfer<T>>,
+): void {
+  requireKnownOptions(subject, options, known, badArguments);
 }
 
 /** Throws `BADARGUMENTS` for a primitive or a signal in place of options: `delete(path, 3)` would ignore the 3. */

@@ -5,13 +5,13 @@ import type { SaslInitiator } from "../protocol/sasl.ts";
 import { DEFAULT_CLIENT_CONFIG } from "./config.ts";
 import type { ClientConfig, Credentials, SessionKey } from "./config.ts";
 import type { AbortSignalLike } from "./aborting.ts";
-import { badArguments } from "./errors.ts";
+import { badArguments, requireOptionNames } from "./errors.ts";
 import type { ClientState, WatchListener } from "./events.ts";
 import { parseConnectString, warnOfMistakenChroot } from "./hosts.ts";
 import { bytesOf, keep } from "./operations.ts";
 import type { CreateOptions, Data, ReconfigOptions } from "./operations.ts";
-import { warnOfUnknownOptions, warnOnce } from "../base/warnings.ts";
-import type { OptionNames } from "../base/warnings.ts";
+import { warnOnce } from "../base/warnings.ts";
+import type { OptionNames } from "../base/options.ts";
 import type { Acl } from "../protocol/data.ts";
 
 /** Options of a client on any host. Times are in milliseconds. */
@@ -214,7 +214,7 @@ function warnOfSeconds(config: ClientConfig): void {
 
 function allCredentialsOf(list: NonNullable<ClientOptions["auth"]>): Credentials[] {
   if (!Array.isArray(list)) throw badArguments("auth must be an array of { scheme, auth }");
-  for (const entry of list) warnOfUnknownOptions("auth", entry, { scheme: true, auth: true });
+  for (const entry of list) requireOptionNames("auth", entry, { scheme: true, auth: true });
   return list.map(({ scheme, auth }) => credentialsOf(scheme, auth));
 }
 
@@ -246,4 +246,5 @@ function amount(name: string, value: number, max: number, unit = "milliseconds")
 }
 
 // For the recipes, which import nothing of core but the client.
-export { warnOfUnknownOptions, warnOnce } from "../base/warnings.ts";
+export { requireKnownOptions, warnOfUnknownOptions } from "../base/options.ts";
+export { warnOnce } from "../base/warnings.ts";

@@ -1,9 +1,17 @@
-import { requireOptions } from "./errors.ts";
+import { knownOptions } from "../base/options.ts";
+import type { OptionNames } from "../base/options.ts";
+import { requireOptionNames, requireOptions } from "./errors.ts";
 import type { CreateOptions, Data } from "./operations.ts";
 import type { CallOptions, VersionOption } from "./options.ts";
 import type { WriteOperation, WriteResult } from "./transactions.ts";
 
-/** Collects operations for one atomic `multi`. Get one from {@link ZooKeeper.transaction}. */
+const CREATE_OPTIONS: OptionNames<CreateOptions> = { mode: true, acl: true, ttl: true };
+const VERSION_OPTION = { version: true } as const;
+
+/**
+ * Collects operations for one atomic `multi`. Get one from {@link ZooKeeper.transaction}. A method that adds an operation
+ * throws `BADARGUMENTS` for an unknown option. `signal` and `retry` belong to `commit`.
+ */
 export class Transaction {
   readonly #operations: WriteOperation[] = [];
   readonly #commit: (operations: readonly WriteOperation[], options?: CallOptions) => Promise<WriteResult[]>;
@@ -14,19 +22,19 @@ export class Transaction {
 
   /** Adds a create. */
   create(path: string, data: Data = null, options: CreateOptions = {}): this {
-    return this.#add({ ...options, type: "create", path, data }, options);
+    return this.#add({ type: "create", path, data }, options, CREATE_OPTIONS);
   }
   /** Adds a delete. */
-  delete(path: string, options?: VersionOption): this {
-    return this.#add({ ...options, type: "delete", path, version: options?.version }, options);
+  delete(path: string, options?: Pick<VersionOption, "version">): this {
+    return this.#add({ type: "delete", path, version: options?.version }, options, VERSION_OPTION);
   }
   /** Adds a write of the node's data. */
-  setData(path: string, data: Data, options?: VersionOption): this {
-    return this.#add({ ...options, type: "setData", path, data, version: options?.version }, options);
+  setData(path: string, data: Data, options?: Pick<VersionOption, "version">): this {
+    return this.#add({ type: "setData", path, data, version: options?.version }, options, VERSION_OPTION);
   }
   /** Adds a condition: the transaction fails unless the node exists, with `version` if that is given. */
-  check(path: string, options?: VersionOption): this {
-    return this.#add({ ...options, type: "check", path, version: options?.version }, options);
+  check(path: string, options?: Pick<VersionOption, "version">): this {
+    return this.#add({ type: "check", path, version: options?.version }, options, VERSION_OPTION);
   }
 
   /** Sends the operations and resolves with their results in order. Rejects as {@link ZooKeeper.multi}. */
@@ -34,9 +42,10 @@ export class Transaction {
     return this.#commit(this.#operations, options);
   }
 
-  #add(operation: WriteOperation, options: CreateOptions | VersionOption | undefined): this {
+  #add<T extends object>(operation: WriteOperation, options: T | undefined, known: OptionNames<NoInfer<T>>): this {
     requireOptions(options, operation.path);
-    this.#operations.push(operation);
+    requireOptionNames(`A transaction's ${operation.type}`, options, known);
+    this.#operations.push({ ...knownOptions(options ?? {}, known), ...operation });
     return this;
   }
 }

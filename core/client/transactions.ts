@@ -8,12 +8,11 @@ import { readMultiResponse, writeMultiReadRequest, writeMultiRequest } from "../
 import type { MultiOp, MultiReadOp, MultiResult } from "../protocol/multi.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { codeName } from "../protocol/codes.ts";
-import { badArguments, TransactionError, ZooKeeperError } from "./errors.ts";
+import { badArguments, requireOptionNames, TransactionError, ZooKeeperError } from "./errors.ts";
 import { bytesOf, checkCreate, keep, requireVersion, strings } from "./operations.ts";
 import type { CreateOptions, Data, Operation, Reply } from "./operations.ts";
 import { requirePath } from "./paths.ts";
 import type { Chroot } from "./paths.ts";
-import { warnOfUnknownOptions } from "../base/warnings.ts";
 
 /** One operation of a `multi`. A `check` changes nothing, but fails unless the node exists with `version`. */
 export type WriteOperation =
@@ -73,7 +72,7 @@ export function multiRead(reads: readonly ReadOperation[]): Operation<ReadResult
     const { type, path } = read;
     if (type !== "getData" && type !== "getChildren") throw badArguments(`not a read: ${String(type)}`, path);
     requirePath(path);
-    warnOfUnknownOptions("A read in multiRead", read, { type: true, path: true });
+    requireOptionNames("A read in multiRead", read, { type: true, path: true });
   }
   return {
     type: OpCode.multiRead,
@@ -98,7 +97,7 @@ function encoderOf(operation: WriteOperation): (root: Chroot) => MultiOp {
   const { path } = operation;
   if (operation.type === "create") {
     const checked = checkCreate(OpCode.create, path, operation.data ?? null, operation);
-    warnOfUnknownOptions("A transaction's create", operation, CREATE_FIELDS);
+    requireOptionNames("A transaction's create", operation, CREATE_FIELDS);
     return (root) =>
       ({ type: checked.type, request: { ...checked, path: root.toServer(path, checked.sequential) } }) as MultiOp;
   }
@@ -107,14 +106,14 @@ function encoderOf(operation: WriteOperation): (root: Chroot) => MultiOp {
   requireVersion(version, path);
   switch (operation.type) {
     case "delete":
-      warnOfUnknownOptions("A transaction's delete", operation, FIELDS);
+      requireOptionNames("A transaction's delete", operation, FIELDS);
       return (root) => ({ type: OpCode.delete, request: { path: root.toServer(path), version } });
     case "check":
-      warnOfUnknownOptions("A transaction's check", operation, FIELDS);
+      requireOptionNames("A transaction's check", operation, FIELDS);
       return (root) => ({ type: OpCode.check, request: { path: root.toServer(path), version } });
     case "setData": {
       const data = bytesOf(operation.data);
-      warnOfUnknownOptions("A transaction's setData", operation, SET_FIELDS);
+      requireOptionNames("A transaction's setData", operation, SET_FIELDS);
       return (root) => ({ type: OpCode.setData, request: { path: root.toServer(path), data, version } });
     }
     default:

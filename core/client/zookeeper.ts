@@ -1,9 +1,9 @@
 /** The promise API over the client's state machine in client.ts, for any transport (Java: ZooKeeper). */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Actor, Address, Millis } from "../actor.ts";
-import { warnOfUnknownOptions, warnOnce } from "../base/warnings.ts";
+import { warnOnce } from "../base/warnings.ts";
 import type { Acl, Stat } from "../protocol/data.ts";
-import { usableSignal } from "./aborting.ts";
+import { closingSignalOf, usableSignal } from "./aborting.ts";
 import type { AbortSignalLike } from "./aborting.ts";
 import { DELAYS_FAILOVER } from "./backoff.ts";
 import { Client } from "./client.ts";
@@ -13,7 +13,7 @@ import type { Decode } from "./decoding.ts";
 import { later, rethrowToCaller, runIn } from "./delivery.ts";
 import { noteCreate } from "./creates.ts";
 import { Dispatcher } from "./dispatcher.ts";
-import { badArguments, isZooKeeperError } from "./errors.ts";
+import { badArguments, isZooKeeperError, requireOptionNames } from "./errors.ts";
 import type { ZooKeeperError } from "./errors.ts";
 import { isFinal } from "./events.ts";
 import type { AddWatchMode, ClientState, WatcherType, WatchListener } from "./events.ts";
@@ -92,7 +92,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
    * servers and the backoff, and `start` runs the actor. Throws `BADARGUMENTS`.
    */
   constructor(hosts: string, options: ClientOptions, seed: number, start: (actor: Actor) => ClientHost) {
-    warnOfUnknownOptions("The ZooKeeper client", options, CLIENT_OPTIONS);
+    requireOptionNames("The ZooKeeper client", options, CLIENT_OPTIONS);
     const config = { ...configOf(hosts, options), delaysFailover: Reflect.get(options, DELAYS_FAILOVER) === true };
     const lifecycle = new Lifecycle<ZooKeeper>(this, () => this.#host);
     this.#lifecycle = lifecycle;
@@ -295,7 +295,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
 
   /**
    * Waits until the server has applied all committed writes, so that the next read is linearizable. With a leader that
-   * runs Apache, or Vivarium 0.8.0 or earlier, that read can be stale just after a failover.
+   * runs Apache, that read can be stale just after a failover.
    */
   sync(path: string, options?: CallOptions): Promise<void> {
     return this.#calls.request("sync", path, options, CALL_OPTIONS.call, () => operations.sync(path));
@@ -365,7 +365,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
    * as `NOAUTH`.
    */
   watch(path: string, options?: CallOptions): AsyncIterableIterator<Stat | null, undefined> {
-    warnOfUnknownOptions("watch", options, CALL_OPTIONS.call);
+    requireOptionNames("watch", options, CALL_OPTIONS.call);
     return this.#follow<Stat>(path, options?.signal, {
       read: (each) => this.exists(path, each),
       idOf: (stat) => stat.mzxid,
@@ -380,7 +380,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     path: string,
     options?: CallOptions & EncodingOption,
   ): AsyncIterableIterator<NodeData<Bytes | string> | null, undefined> {
-    warnOfUnknownOptions("watchData", options, CALL_OPTIONS.data);
+    requireOptionNames("watchData", options, CALL_OPTIONS.data);
     const text = { encoding: options?.encoding } as AsText;
     const read = this.#orMissing(path, (each) => this.getData(path, { ...each, ...text }));
     return this.#follow(path, options?.signal, { read, idOf: ({ stat }) => stat.mzxid });
@@ -388,7 +388,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
 
   /** As {@link ZooKeeper.watch}, yielding the children's names whenever one is added or removed. */
   watchChildren(path: string, options?: CallOptions): AsyncIterableIterator<NodeChildren | null, undefined> {
-    warnOfUnknownOptions("watchChildren", options, CALL_OPTIONS.call);
+    requireOptionNames("watchChildren", options, CALL_OPTIONS.call);
     const read = this.#orMissing(path, (each) => this.getChildren2(path, each));
     return this.#follow(path, options?.signal, {
       read,
@@ -463,8 +463,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
    * drops its connection without waiting for the server, and this rejects with the signal's reason.
    */
   close(options?: Pick<CallOptions, "signal">): Promise<void> {
-    warnOfUnknownOptions("close", options, { signal: true });
-    const signal = usableSignal("close", options);
+    const signal = closingSignalOf("close", options);
     const closed = new Promise<void>((resolve, reject) => {
       if (isFinal(this.state)) return resolve();
       if (!this.over) this.#lifecycle.closing.drain();
@@ -513,7 +512,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   }
 
   async #deleteSubtree(path: string, options: DeleteOptions): Promise<void> {
-    warnOfUnknownOptions("delete", options, CALL_OPTIONS.delete);
+    requireOptionNames("delete", options, CALL_OPTIONS.delete);
     await deleteSubtree(this, path, { signal: options.signal, version: options.version });
   }
 

@@ -4,14 +4,15 @@
  */
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
-import type { OptionNames } from "../../core/base/warnings.ts";
+import { warnOnce } from "../../core/base/warnings.ts";
+import { knownOptions } from "../../core/base/options.ts";
+import type { OptionNames } from "../../core/base/options.ts";
 import type { Client } from "../../core/client/client.ts";
 import { DEFAULT_CLIENT_CONFIG } from "../../core/client/config.ts";
 import { rethrowToCaller } from "../../core/client/delivery.ts";
 import { isSuccessor } from "../../core/client/opener.ts";
 import { CLIENT_OPTIONS } from "../../core/client/options.ts";
-import { badArguments } from "../../core/client/errors.ts";
+import { badArguments, requireOptionNames } from "../../core/client/errors.ts";
 import type { ClientOptions } from "../../core/client/options.ts";
 import { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { DigestService, initiateDigest } from "../../core/protocol/digest-md5.ts";
@@ -43,7 +44,7 @@ export interface ConnectOptions extends ClientOptions, ClientDiallingOptions {
   readonly facts?: Partial<Facts> | undefined;
 }
 
-const OPTIONS: OptionNames<ConnectOptions> = {
+export const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   ...CLIENT_OPTIONS,
   tls: true,
   lookup: true,
@@ -76,8 +77,9 @@ export function open(hosts: string, options: ConnectOptions & { readonly buffers
 /** As above, with data as plain Uint8Arrays. */
 export function open(hosts: string, options?: ConnectOptions): ZooKeeper;
 export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
-  warnOfUnknownOptions("The ZooKeeper client", options, OPTIONS);
-  const { tls, lookup, resolveSrv, sasl: _sasl, kerberos: _kerberos, logger, facts, ...portable } = options;
+  requireOptionNames("The ZooKeeper client", options, CONNECT_OPTIONS);
+  const { tls, lookup, resolveSrv, logger, facts } = options;
+  const portable = knownOptions(options, CLIENT_OPTIONS);
   const seed = drawSeed();
   const log = logTo(logger, facts);
   return new ZooKeeper(hosts, { ...withReplayOption(portable), saslMechanism: mechanismOf(options) }, seed, (actor) => {
@@ -109,7 +111,7 @@ export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
 
 function mechanismOf({ sasl, kerberos, saslMechanism }: ConnectOptions): ClientOptions["saslMechanism"] {
   if (kerberos) {
-    warnOfUnknownOptions("kerberos", kerberos, { principal: true, keyTab: true, ticketCache: true, service: true });
+    requireOptionNames("kerberos", kerberos, { principal: true, keyTab: true, ticketCache: true, service: true });
     if (sasl) warnOnce('The ZooKeeper client ignores the option "sasl", because "kerberos" is set.');
     return kerberosInitiator(kerberos, kerberos.service ?? "zookeeper/_HOST");
   }
@@ -117,6 +119,6 @@ function mechanismOf({ sasl, kerberos, saslMechanism }: ConnectOptions): ClientO
   const { username, password } = { ...sasl };
   if (typeof username !== "string" || typeof password !== "string")
     throw badArguments("sasl must be { username, password }");
-  warnOfUnknownOptions("sasl", sasl, { username: true, password: true });
+  requireOptionNames("sasl", sasl, { username: true, password: true });
   return () => initiateDigest(DigestService.client, { username, password }, DIGEST_TOOLS);
 }

@@ -1,7 +1,8 @@
 /** Checks the client's option `tls`, so that a mistake in it is not reported as a server that cannot be reached. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import tls from "node:tls";
-import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
+import { warnOfUnknownOptions } from "../../core/base/options.ts";
+import { warnOnce } from "../../core/base/warnings.ts";
 import { badArguments } from "../../core/client/errors.ts";
 import { detailOf } from "../host/connection.ts";
 

@@ -6,7 +6,7 @@ import type { ConfigDraft } from "./rows.ts";
 
 const KNOWN: readonly string[] = MONITORING.map(({ key }) => key).filter((key) => /^admin\.\w/.test(key));
 
-/** `written`: the keys in zoo.cfg and `-D` flags. Nothing here fails `--strict`, as earlier releases accepted it. */
+/** `written`: the keys in zoo.cfg and `-D` flags. Nothing here fails `--strict`. */
 export function reportUnmetAdminKeys(
   { admin, adminEnabled }: ConfigDraft,
   written: readonly string[],

@@ -91,7 +91,7 @@ function rulesFor(draft: ConfigDraft, { server, tls, ensemble, admin, metrics, a
   ];
 }
 
-/** `written`: the keys in zoo.cfg and `-D` flags. Nothing here fails `--strict`, as earlier releases accepted it. */
+/** `written`: the keys in zoo.cfg and `-D` flags. Nothing here fails `--strict`. */
 export function reportIdleKeys(
   draft: ConfigDraft,
   built: Built,

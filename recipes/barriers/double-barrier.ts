@@ -11,7 +11,7 @@ import { requireClient, requireCount, signalOf, warnOfBadAcl } from "../base/req
 import { protectionOf } from "../late-writes/twins.ts";
 import { Signal, waitForChange, unlessAborted, watchFor } from "../base/waiting.ts";
 import { requirePath } from "../../core/client/paths.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
 
 const READY = "ready";
 /** A member of ours, with a sequence number that is far from overflow. Curator's members have none. */
@@ -57,7 +57,7 @@ export class DoubleBarrier {
   constructor(zk: ZooKeeper, path: string, count: number, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
     requireCount("count", count);
-    warnOfUnknownOptions("DoubleBarrier", options, { acl: true });
+    requireOptionNames("DoubleBarrier", options, { acl: true });
     requirePath(path);
     warnOfBadAcl("DoubleBarrier", options.acl, path);
     this.#zk = zk;

@@ -1,9 +1,9 @@
 /** Argument checks for callers without a type checker. */
 import { usableSignal } from "../../core/client/aborting.ts";
-import { requireOptions } from "../../core/client/errors.ts";
+import { badArguments, requireOptionNames, requireOptions } from "../../core/client/errors.ts";
 import type { Acl, ZooKeeper } from "../../core/client/index.ts";
 import { requireAcl } from "../../core/client/operations.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/client/options.ts";
+import { requireKnownOptions, warnOnce } from "../../core/client/options.ts";
 
 /**
  * Options of a recipe's calls that wait. What an abort does depends on the call:
@@ -37,24 +37,21 @@ export function requireClient(zk: ZooKeeper): void {
 /** Throws `BADARGUMENTS` for a non-object, such as a timeout in milliseconds, which would otherwise be ignored. */
 export function signalOf(method: string, options: AcquireOptions | undefined): AbortSignal | undefined {
   requireOptions(options);
-  warnOfUnknownOptions(method, options, { signal: true });
+  requireOptionNames(method, options, { signal: true });
   return usableSignal(method, options);
 }
 
-/** As {@link signalOf}, but only warns: for methods that may be a listener, or whose argument earlier releases ignored. */
+/** As {@link signalOf}, but only warns of a non-object: `items.map(offer)` passes an index. */
 export function lenientSignalOf(method: string, options: AcquireOptions | undefined): AbortSignal | undefined {
-  warnOfUnknownOptions(method, options, { signal: true });
+  requireOptionNames(method, options, { signal: true });
   return usableSignal(method, options);
 }
 
 /** The signal of a `tryAcquire`. In other libraries that method takes a time to wait. */
 export function trySignalOf(options: AcquireOptions | undefined): AbortSignal | undefined {
-  if (
-    options === undefined ||
-    (typeof options === "object" && Object.keys(options ?? {}).every((key) => key === "signal"))
-  )
-    return lenientSignalOf("tryAcquire", options);
-  warnOnce("tryAcquire takes only { signal }. To wait, use acquire({ signal: AbortSignal.timeout(ms) }).");
+  const advice = "tryAcquire takes only { signal }. To wait, use acquire({ signal: AbortSignal.timeout(ms) }).";
+  if (options !== undefined && typeof options !== "object") warnOnce(advice);
+  else requireKnownOptions("tryAcquire", options, { signal: true }, () => badArguments(advice));
   return usableSignal("tryAcquire", options);
 }
 

@@ -1,3 +1,4 @@
+import { closingSignalOf } from "../../core/client/aborting.ts";
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
 import { Deque } from "../../core/client/calls.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
@@ -6,14 +7,15 @@ import { retry } from "../base/retry.ts";
 import type { AcquireOptions } from "../base/require.ts";
 import { childPath, nodeName, parentPath } from "../base/paths.ts";
 import { perClient } from "../base/per-client.ts";
-import { callbackOf, lenientSignalOf, signalOf } from "../base/require.ts";
+import { callbackOf, signalOf } from "../base/require.ts";
 import type { Sessions } from "../sessions/sessions.ts";
 import { callSafely } from "../sessions/error-policy.ts";
 import { KeepAlive } from "../sessions/keep-alive.ts";
 import type { KeepAliveOptions } from "../sessions/keep-alive.ts";
 import { Signal, unlessAborted } from "../base/waiting.ts";
 import { requirePath } from "../../core/client/paths.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
+import { warnOnce } from "../../core/client/options.ts";
 
 /** Options of a {@link TreeCache}. */
 export interface TreeCacheOptions<Bytes extends Uint8Array = Uint8Array> extends KeepAliveOptions {
@@ -70,7 +72,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
   constructor(sessions: Sessions<Bytes>, path: string, options: TreeCacheOptions<Bytes> = {}) {
     requirePath(path);
     this.path = path;
-    warnOfUnknownOptions("TreeCache", options, { onError: true, onChange: true });
+    requireOptionNames("TreeCache", options, { onError: true, onChange: true });
     this.#options = options as TreeCacheOptions;
     this.#onError = callbackOf("TreeCache", options, "onError");
     callbackOf("TreeCache", options, "onChange");
@@ -105,7 +107,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
 
   /** Stops following changes. The cached nodes stay readable. */
   close(options?: AcquireOptions): Promise<void> {
-    return unlessAborted(this.#keepAlive.close(), lenientSignalOf("TreeCache.close", options));
+    return unlessAborted(this.#keepAlive.close(), closingSignalOf("TreeCache.close", options));
   }
 
   /** Calls `close`, for `await using`. */

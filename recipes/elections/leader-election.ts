@@ -17,7 +17,7 @@ import type { Sessions } from "../sessions/sessions.ts";
 import { requirePath } from "../../core/client/paths.ts";
 import { bytesOf } from "../../core/client/operations.ts";
 import { policyOf } from "../sessions/error-policy.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
 import { unlessAborted } from "../base/waiting.ts";
 import { onOutage } from "../sessions/outages.ts";
 
@@ -60,7 +60,7 @@ export class LeaderElection {
   /** `path` is the parent of the candidates' nodes. With `prefix` "latch-" it joins a {@link LeaderLatch} election. */
   constructor(sessions: Sessions, path: string, options: CandidateOptions = {}, prefix: "lock-" | "latch-" = "lock-") {
     requireSessions(sessions);
-    warnOfUnknownOptions("LeaderElection", options, CANDIDATE_OPTIONS);
+    requireOptionNames("LeaderElection", options, CANDIDATE_OPTIONS);
     requirePath(path);
     const { id, acl } = options;
     const data = typeof id === "number" || typeof id === "bigint" ? String(id) : (id ?? "");
@@ -107,9 +107,9 @@ export class LeaderElection {
   }
 
   /** The candidates' ids in election order. The first leads or is about to. */
-  candidates(options?: AcquireOptions): Promise<string[]> {
+  async candidates(options?: AcquireOptions): Promise<string[]> {
     const signal = lenientSignalOf("candidates", options);
-    return acrossSessions(this.#sessions, signal, (zk) => {
+    return await acrossSessions(this.#sessions, signal, (zk) => {
       const listing = this.#withdrawn.then(() => candidatesAt(zk, this.#path, this.#prefix));
       return unlessAborted(listing, signal);
     });

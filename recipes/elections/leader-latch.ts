@@ -2,12 +2,13 @@ import { CANDIDATE_OPTIONS, LeaderElection } from "./leader-election.ts";
 import type { CandidateOptions } from "./leader-election.ts";
 import type { Lock } from "../locks/lock.ts";
 import type { AcquireOptions } from "../base/require.ts";
-import { callbackOf, lenientSignalOf, signalOf } from "../base/require.ts";
+import { callbackOf, signalOf } from "../base/require.ts";
 import type { Sessions } from "../sessions/sessions.ts";
 import { Signal, unlessAborted } from "../base/waiting.ts";
 import { callSafely, exceptAbort, policyOf } from "../sessions/error-policy.ts";
 import type { PolicyOptions } from "../sessions/error-policy.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { closingSignalOf } from "../../core/client/aborting.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
 
 /** Options of a {@link LeaderLatch}. */
 export interface LatchOptions extends CandidateOptions {
@@ -39,7 +40,7 @@ export class LeaderLatch implements AsyncDisposable {
 
   /** Joins at once. Without `onError`, an error ends the latch, and rejects a pending `elected` or is an unhandled rejection. */
   constructor(sessions: Sessions, path: string, options: LatchOptions = {}) {
-    warnOfUnknownOptions("LeaderLatch", options, { ...CANDIDATE_OPTIONS, onElected: true });
+    requireOptionNames("LeaderLatch", options, { ...CANDIDATE_OPTIONS, onElected: true });
     const { id, acl } = options;
     const onError = callbackOf("LeaderLatch", options, "onError");
     this.#election = new LeaderElection(sessions, path, { id, acl, onError }, "latch-");
@@ -69,7 +70,7 @@ export class LeaderLatch implements AsyncDisposable {
   /** Leaves the election. Resolves when the current term, if any, is released. */
   async close(options?: AcquireOptions): Promise<void> {
     this.#closing.abort(new Error("the latch is closed"));
-    await unlessAborted(this.#running, lenientSignalOf("LeaderLatch.close", options));
+    await unlessAborted(this.#running, closingSignalOf("LeaderLatch.close", options));
   }
 
   /** Calls `close`, for `await using`. */

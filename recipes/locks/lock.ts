@@ -1,10 +1,11 @@
 /** Acquiring and holding a lock: the part that all lock recipes share. */
+import { closingSignalOf } from "../../core/client/aborting.ts";
 import type { CreateMode, ZooKeeper } from "../../core/client/index.ts";
 import { hasTurn, untilTurn } from "../contention/wait-queue.ts";
 import type { WaitQueue } from "../contention/wait-queue.ts";
 import { createOwnNode, removeOwnNode } from "../contention/own-node.ts";
 import type { NodeOptions, OwnNode } from "../contention/own-node.ts";
-import { lenientSignalOf, signalOf } from "../base/require.ts";
+import { signalOf } from "../base/require.ts";
 import { SessionLease } from "./session-lease.ts";
 import type { LostError } from "./session-lease.ts";
 import { Signal, unlessAborted } from "../base/waiting.ts";
@@ -78,7 +79,7 @@ export class Lock implements AsyncDisposable {
       // Callers need not await the release.
       this.#released.catch(() => {});
     }
-    return unlessAborted(this.#released, lenientSignalOf("Lock.release", options));
+    return unlessAborted(this.#released, closingSignalOf("Lock.release", options));
   }
 
   /** Calls `release`, for `await using`. */

@@ -2,7 +2,7 @@ import type { ZooKeeper } from "../../core/client/index.ts";
 import { KAZOO_READ, KAZOO_WRITE } from "./kazoo.ts";
 import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "../contention/own-node.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
 import { NODE_OPTIONS } from "../contention/own-node.ts";
 
 const PREFIX = "lock-";
@@ -36,7 +36,7 @@ export interface MutexOptions extends NodeOptions {
 export class Mutex extends QueuedLock {
   /** `path` is the parent of the contenders' nodes, created if missing. A held lock ends with the session of `zk`. */
   constructor(zk: ZooKeeper, path: string, options: MutexOptions = {}) {
-    warnOfUnknownOptions("Mutex", options, { ...NODE_OPTIONS, kazoo: true });
+    requireOptionNames("Mutex", options, { ...NODE_OPTIONS, kazoo: true });
     const own = options?.kazoo ? ({ prefix: KAZOO_WRITE, parentMode: "persistent" } as const) : { prefix: PREFIX };
     super(zk, { parent: path, ...own, prefixes: PREFIXES }, options);
   }

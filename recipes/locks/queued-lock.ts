@@ -33,8 +33,8 @@ export class QueuedLock {
   }
 
   /** Acquires the lock if it is free, and otherwise resolves with undefined. `signal` ends the wait for a server. */
-  tryAcquire(options?: AcquireOptions): Promise<Lock | undefined> {
-    return tryAcquire(this.#zk, this.#waitQueue, this.#node, trySignalOf(options));
+  async tryAcquire(options?: AcquireOptions): Promise<Lock | undefined> {
+    return await tryAcquire(this.#zk, this.#waitQueue, this.#node, trySignalOf(options));
   }
 
   /**

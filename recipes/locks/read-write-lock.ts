@@ -2,7 +2,7 @@ import type { ZooKeeper } from "../../core/client/index.ts";
 import { KAZOO_READ, KAZOO_WRITE } from "./kazoo.ts";
 import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "../contention/own-node.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
 import { NODE_OPTIONS } from "../contention/own-node.ts";
 
 const READ = "__READ__";
@@ -35,7 +35,7 @@ export class ReadWriteLock {
 
   /** `path`: the parent of the contenders' nodes, created when it is missing. */
   constructor(zk: ZooKeeper, path: string, options: ReadWriteLockOptions = {}) {
-    warnOfUnknownOptions("ReadWriteLock", options, { ...NODE_OPTIONS, kazoo: true });
+    requireOptionNames("ReadWriteLock", options, { ...NODE_OPTIONS, kazoo: true });
     const kazoo = options?.kazoo;
     const queue = {
       parent: path,

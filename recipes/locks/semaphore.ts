@@ -13,7 +13,7 @@ import { existsCurrent } from "../base/plain-node.ts";
 import { requireCount, signalOf, trySignalOf } from "../base/require.ts";
 import { runWith } from "./run-with.ts";
 import { Signal, unlessAborted, watchFor } from "../base/waiting.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
 
 const LEASE = "lease-";
 
@@ -34,7 +34,7 @@ export class Semaphore {
   /** `path` is the parent of `leases` and `locks`. Throws a RangeError unless `permits` is a positive integer. */
   constructor(zk: ZooKeeper, path: string, permits: number, options: NodeOptions = {}) {
     requireCount("permits", permits);
-    warnOfUnknownOptions("Semaphore", options, NODE_OPTIONS);
+    requireOptionNames("Semaphore", options, NODE_OPTIONS);
     this.#zk = zk;
     this.#mutex = new Mutex(zk, childPath(path, "locks"), { data: options?.data, acl: options?.acl });
     this.#leases = { parent: childPath(path, "leases"), prefix: LEASE, prefixes: [LEASE] };

@@ -1,3 +1,4 @@
+import { closingSignalOf } from "../../core/client/aborting.ts";
 import * as operations from "../../core/client/operations.ts";
 import type { Data } from "../../core/client/index.ts";
 import type { AcquireOptions } from "../base/require.ts";
@@ -7,10 +8,10 @@ import type { PersistentNodeOptions } from "./persistent-node.ts";
 import type { Sessions } from "../sessions/sessions.ts";
 import { TreeCache } from "../caches/tree-cache.ts";
 import { requirePath } from "../../core/client/paths.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
 import { asRead, orEmpty } from "../base/bytes.ts";
 import { Reporter } from "./reporter.ts";
-import { callbackOf, lenientSignalOf, nameOf, signalOf } from "../base/require.ts";
+import { callbackOf, nameOf, signalOf } from "../base/require.ts";
 
 /** Options of a {@link GroupMember}. */
 export interface GroupOptions<Bytes extends Uint8Array = Uint8Array> extends PersistentNodeOptions {
@@ -45,7 +46,7 @@ export class GroupMember<Bytes extends Uint8Array = Uint8Array> implements Async
     data: Data = "",
     options: GroupOptions<Bytes> = {},
   ) {
-    warnOfUnknownOptions("GroupMember", options, { acl: true, onError: true, onChange: true });
+    requireOptionNames("GroupMember", options, { acl: true, onError: true, onChange: true });
     requirePath(path);
     const { acl } = options;
     const onError = callbackOf("GroupMember", options, "onError");
@@ -89,7 +90,7 @@ export class GroupMember<Bytes extends Uint8Array = Uint8Array> implements Async
 
   /** Leaves the group. Resolves and rejects as {@link PersistentNode.close}. */
   async close(options?: AcquireOptions): Promise<void> {
-    const signal = lenientSignalOf("GroupMember.close", options);
+    const signal = closingSignalOf("GroupMember.close", options);
     this.#reporter.flush();
     await Promise.all([this.#node.close({ signal }), this.#cache.close({ signal })]);
   }

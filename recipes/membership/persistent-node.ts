@@ -1,3 +1,4 @@
+import { closingSignalOf } from "../../core/client/aborting.ts";
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Acl, Data, Stat, ZooKeeper } from "../../core/client/index.ts";
@@ -19,7 +20,8 @@ import { WantedData } from "./wanted-data.ts";
 import type { Version } from "./wanted-data.ts";
 import { requireAcl } from "../../core/client/operations.ts";
 import { requirePath } from "../../core/client/paths.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
+import { warnOnce } from "../../core/client/options.ts";
 
 /**
  * Creates of one client that are under way at once. Without a limit, a burst keeps every request, reply and error in
@@ -74,7 +76,7 @@ export class PersistentNode implements AsyncDisposable {
 
   /** Starts to create the node, and any missing parents. Await `ready` to know that it exists. */
   constructor(sessions: Sessions, path: string, data: Data, options: PersistentNodeOptions = {}) {
-    warnOfUnknownOptions("PersistentNode", options, { acl: true, onError: true });
+    requireOptionNames("PersistentNode", options, { acl: true, onError: true });
     requirePath(path);
     if (options.acl !== undefined) requireAcl(options.acl, path);
     this.path = path;
@@ -128,7 +130,7 @@ export class PersistentNode implements AsyncDisposable {
   close(options?: AcquireOptions): Promise<void> {
     // Delete only once: afterwards the name may have a new owner, even in this session.
     this.#closed ??= this.#close().finally(() => this.#claimWith(undefined));
-    return unlessAborted(this.#closed, lenientSignalOf("PersistentNode.close", options));
+    return unlessAborted(this.#closed, closingSignalOf("PersistentNode.close", options));
   }
 
   /** Calls `close`, for `await using`. */

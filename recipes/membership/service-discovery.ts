@@ -10,7 +10,9 @@ import type { ServiceInstance } from "./service-instance.ts";
 import type { Sessions } from "../sessions/sessions.ts";
 import { TreeCache } from "../caches/tree-cache.ts";
 import type { KeepAliveOptions } from "../sessions/keep-alive.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
+import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { warnOnce } from "../../core/client/options.ts";
 
 /** Options of a {@link RegisteredService}. */
 export interface DiscoveryOptions extends KeepAliveOptions {
@@ -53,7 +55,8 @@ export class RegisteredService implements AsyncDisposable {
 
   /** `path` is the parent of all services. Throws a TypeError if the id has a slash or the payload is an array. */
   constructor(sessions: Sessions, path: string, registration: Registration, options: DiscoveryOptions = {}) {
-    warnOfUnknownOptions("RegisteredService", options, { acl: true, onError: true });
+    requireOptionNames("RegisteredService", options, { acl: true, onError: true });
+    // A record that was read from ZooKeeper may have fields of other clients.
     warnOfUnknownOptions("A service's registration", registration, REGISTRATION);
     const { id: givenId = crypto.randomUUID(), address = null, port = null, sslPort = null } = registration;
     const { payload = null, uriSpec = null } = registration;
@@ -105,7 +108,7 @@ export class Services implements AsyncDisposable {
 
   /** `path`: the parent of all services. */
   constructor(sessions: Sessions, path: string, options: ServicesOptions = {}) {
-    warnOfUnknownOptions("Services", options, { onError: true, onChange: true });
+    requireOptionNames("Services", options, { onError: true, onChange: true });
     this.#path = path;
     const onError = callbackOf("Services", options, "onError");
     const onChange = callbackOf("Services", options, "onChange");

@@ -1,11 +1,10 @@
 import { usableSignal } from "../../core/client/aborting.ts";
 import { decoderOf } from "../../core/client/decoding.ts";
-import { isZooKeeperError, requireOptions } from "../../core/client/errors.ts";
+import { isZooKeeperError, requireOptionNames, requireOptions } from "../../core/client/errors.ts";
 import type { Acl, AsText, Data, WriteOperation, ZooKeeper } from "../../core/client/index.ts";
 import type { EncodingOption } from "../../core/client/options.ts";
 import { requirePath } from "../../core/client/paths.ts";
 import { bytesOf } from "../../core/client/operations.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
 import type { AcquireOptions } from "../base/require.ts";
 import { childPath } from "../base/paths.ts";
 import { shared } from "../base/per-client.ts";
@@ -48,7 +47,7 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
    */
   constructor(zk: ZooKeeper<Bytes>, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
-    warnOfUnknownOptions("Queue", options, { acl: true });
+    requireOptionNames("Queue", options, { acl: true });
     requirePath(path);
     warnOfBadAcl("Queue", options.acl, path);
     this.#zk = zk;
@@ -127,7 +126,7 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
     method: "take" | "tryTake" | "peek",
     options: (AcquireOptions & EncodingOption) | undefined,
   ): Promise<Bytes | string | undefined> {
-    warnOfUnknownOptions(`Queue.${method}`, options, { signal: true, encoding: true });
+    requireOptionNames(`Queue.${method}`, options, { signal: true, encoding: true });
     const decode = decoderOf(options?.encoding);
     const element = await this.#consumer.next(method, usableSignal(`Queue.${method}`, options));
     return element && (decode?.(element) ?? element);

@@ -1,11 +1,12 @@
+import { closingSignalOf } from "../../core/client/aborting.ts";
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
 import { isFinal } from "../../core/client/events.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Credentials, ZooKeeper } from "../../core/client/index.ts";
-import { isConnectionLost } from "../../core/client/errors.ts";
+import { isConnectionLost, requireOptionNames } from "../../core/client/errors.ts";
 import { OPENER, withOpener } from "../../core/client/opener.ts";
 import type { Attempts } from "../../core/client/opener.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/client/options.ts";
+import { warnOnce } from "../../core/client/options.ts";
 import { catchUp, refusalsOf } from "./data-loss.ts";
 import { ErrorPolicy, PAUSE } from "./error-policy.ts";
 import { Outages } from "./outages.ts";
@@ -77,7 +78,7 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
 
   /** Calls `open` on first use, and again on the first use after a session ends. */
   constructor(open: OpenSession<Bytes> | ((carried: Carried) => ZooKeeper<Bytes>), options: SessionsOptions = {}) {
-    warnOfUnknownOptions("Sessions", options, { onError: true });
+    requireOptionNames("Sessions", options, { onError: true });
     requireFunction("Sessions", open);
     const onError = callbackOf("Sessions", options, "onError");
     this.errors = new ErrorPolicy(onError);
@@ -114,6 +115,12 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
    */
   current(options?: AcquireOptions): Promise<ZooKeeper<Bytes>> {
     if (this.closed) return Promise.reject(new Error(CLOSED));
+    let signal: AbortSignal | undefined;
+    try {
+      signal = lenientSignalOf("Sessions.current", options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
     if (this.#client !== undefined && isFinal(this.#client.state)) this.#leave(this.#client);
     if (this.#current === undefined) {
       this.#current = unlessAborted(this.#openNext(), this.#closing.signal);
@@ -122,7 +129,7 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
         if (!this.closed) this.errors.openFailed(error, error === this.#lastingFailure);
       });
     }
-    return unlessAborted(this.#current, lenientSignalOf("Sessions.current", options));
+    return unlessAborted(this.#current, signal);
   }
 
   /**
@@ -130,7 +137,7 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
    * this object. `signal` is that of the client's `close`.
    */
   async close(options?: AcquireOptions): Promise<void> {
-    const signal = lenientSignalOf("Sessions.close", options);
+    const signal = closingSignalOf("Sessions.close", options);
     this.#closing.abort(new Error(CLOSED));
     // A client that is still being opened, and not known here yet, is closed on arrival.
     if (this.#newest !== this.#client) this.#discard(this.#newest);

@@ -3,7 +3,8 @@ import { AtomicValue } from "./atomic-value.ts";
 import type { AcquireOptions } from "../base/require.ts";
 import { lenientSignalOf, requireClient, warnOfBadAcl } from "../base/require.ts";
 import { requirePath } from "../../core/client/paths.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/client/options.ts";
+import { requireOptionNames } from "../../core/client/errors.ts";
+import { warnOnce } from "../../core/client/options.ts";
 
 /**
  * A shared integer, compatible with Curator's DistributedAtomicLong.
@@ -24,7 +25,7 @@ export class Counter {
   /** `path`: the node that holds the number, created with 0 when it is missing. */
   constructor(zk: ZooKeeper, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
-    warnOfUnknownOptions("Counter", options, { acl: true });
+    requireOptionNames("Counter", options, { acl: true });
     requirePath(path);
     warnOfBadAcl("Counter", options.acl, path);
     this.#path = path;

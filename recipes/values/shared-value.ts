@@ -1,3 +1,4 @@
+import { closingSignalOf } from "../../core/client/aborting.ts";
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Acl, Data, NodeData, ZooKeeper } from "../../core/client/index.ts";
@@ -20,8 +21,7 @@ import { KeepAlive } from "../sessions/keep-alive.ts";
 import type { KeepAliveOptions } from "../sessions/keep-alive.ts";
 import { Signal, unlessAborted } from "../base/waiting.ts";
 import { requirePath } from "../../core/client/paths.ts";
-import { badArguments } from "../../core/client/errors.ts";
-import { warnOfUnknownOptions } from "../../core/client/options.ts";
+import { badArguments, requireOptionNames } from "../../core/client/errors.ts";
 import { bytesOf } from "../../core/client/operations.ts";
 import { asRead, orEmpty } from "../base/bytes.ts";
 
@@ -67,7 +67,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     this.path = path;
     this.#sessions = sessions;
     this.#initial = copyOf(initial ?? "");
-    warnOfUnknownOptions("SharedValue", options, { acl: true, onError: true, onChange: true });
+    requireOptionNames("SharedValue", options, { acl: true, onError: true, onChange: true });
     this.#options = options as SharedValueOptions;
     warnIfCannotCreate("SharedValue", () => bytesOf(this.#initial));
     warnOfBadAcl("SharedValue", options.acl, path);
@@ -132,7 +132,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
   /** Stops watching, and deletes the receipts. The node stays, and `value` keeps the last value seen. */
   close(options?: AcquireOptions): Promise<void> {
     this.#writer?.release();
-    return unlessAborted(this.#keepAlive.close(), lenientSignalOf("SharedValue.close", options));
+    return unlessAborted(this.#keepAlive.close(), closingSignalOf("SharedValue.close", options));
   }
 
   /** Calls `close`, for `await using`. */

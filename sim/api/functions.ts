@@ -1,5 +1,6 @@
 /** The exported forms of the functions that take options. They warn of unknown ones, which the simulator's own calls pass. */
-import { warnOfUnknownName, warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
+import { warnOfUnknownName } from "../../core/base/warnings.ts";
 import * as drawing from "../explore/draw-scenario.ts";
 import * as running from "../replay/run-scenario.ts";
 import * as timelines from "../replay/timeline-of.ts";
@@ -18,7 +19,7 @@ import type { ScheduledFaultInput } from "../faults/input.ts";
 import { scheduledOf, withFaultsRead } from "../faults/input.ts";
 import { checkedOptions } from "./run-options.ts";
 
-/** Fills in the defaults of a partial scenario. It warns of unknown fields; a run validates the rest. */
+/** Fills in the defaults of a partial scenario. Throws a TypeError for an unknown field; a run validates the rest. */
 export function scenario(
   given: Partial<Omit<Scenario, "clients" | "network" | "disk" | "clocks" | "faults">> & {
     faults?: readonly ScheduledFaultInput<ScenarioFault>[];
@@ -28,8 +29,8 @@ export function scenario(
     clocks?: readonly Partial<Scenario["clocks"][number]>[];
   },
 ): Scenario {
-  warnOfUnknownOptions("scenario", given, SCENARIO_FIELDS);
-  for (const client of given.clients ?? []) warnOfUnknownOptions("A scenario's client", client, CLIENT_FIELDS);
+  requireKnownOptions("scenario", given, SCENARIO_FIELDS);
+  for (const client of given.clients ?? []) requireKnownOptions("A scenario's client", client, CLIENT_FIELDS);
   return scenarios.scenario(withFaultsRead<Parameters<typeof scenarios.scenario>[0]>(given));
 }
 
@@ -40,7 +41,7 @@ export function formatFault(scheduled: ScheduledFaultInput): string {
 
 /** Generates a random scenario. The same seed and options give the same one. */
 export function drawScenario(seed: number, options: drawing.DrawOptions = {}): Scenario {
-  warnOfUnknownOptions("drawScenario", options, { servers: true, only: true, config: true, ensemble: true });
+  requireKnownOptions("drawScenario", options, { servers: true, only: true, config: true, ensemble: true });
   const kinds = faults.FAULT_KINDS.map(({ kind }) => kind);
   for (const kind of [options.only ?? []].flat()) warnOfUnknownName("drawScenario", "fault", kind, kinds);
   return drawing.drawScenario(seed, options);
@@ -51,7 +52,7 @@ export function drawScenario(seed: number, options: drawing.DrawOptions = {}): S
  * returned in the report, not thrown. It warns of every problem for which {@link readScenario} refuses a file.
  */
 export function runScenario(given: Scenario, options: RunOptions = {}): Report {
-  warnOfUnknownOptions("runScenario", options, RUN_OPTIONS);
+  requireKnownOptions("runScenario", options, RUN_OPTIONS);
   const runOptions = checkedOptions(options);
   return runChecked(given, (checked) => running.runScenario(checked, runOptions));
 }
@@ -61,7 +62,7 @@ export function runScenario(given: Scenario, options: RunOptions = {}): Report {
  * set, a long timeline keeps only major events, the operations that the violation names, and its end.
  */
 export function timelineOf(given: Scenario, options: TimelineOptions = {}): Timeline {
-  warnOfUnknownOptions("timelineOf", options, {
+  requireKnownOptions("timelineOf", options, {
     ...RUN_OPTIONS,
     full: true,
     verbose: true,
@@ -77,7 +78,7 @@ export function timelineOf(given: Scenario, options: TimelineOptions = {}): Time
  * result violates the same invariant. Returns undefined if the scenario does not fail.
  */
 export function shrink(given: Scenario, options: ShrinkOptions = {}): shrinking.Shrunk | undefined {
-  warnOfUnknownOptions("shrink", options, { mutants: true, runs: true, goOn: true, onRun: true, onFound: true });
+  requireKnownOptions("shrink", options, { mutants: true, runs: true, goOn: true, onRun: true, onFound: true });
   requireMutants(options.mutants);
   return runChecked(given, (checked) => shrinking.shrink(checked, options));
 }

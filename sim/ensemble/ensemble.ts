@@ -19,8 +19,8 @@ import type { Range } from "../base/random.ts";
 import type { Hierarchy } from "./electorate.ts";
 import { isHierarchical } from "./electorate.ts";
 import { MOVED_PORTS, PORTS } from "../wire/tap.ts";
-import { knownOptions, warnOfUnknownOptions } from "../../core/base/warnings.ts";
-import type { OptionNames } from "../../core/base/warnings.ts";
+import { knownOptions, requireKnownOptions } from "../../core/base/options.ts";
+import type { OptionNames } from "../../core/base/options.ts";
 import { Peer } from "../../core/server/peer/peer.ts";
 import type { PortName } from "./ports.ts";
 import { listenersOf, PORT_NAMES } from "./ports.ts";
@@ -111,7 +111,7 @@ export class Ensemble {
       onRecovered: (host) => void this.#lostPower.delete(host),
     };
     const moves: Observer = { onActivated: (host) => this.#followPorts(host, this.host(host).actor) };
-    warnOfUnknownOptions("Ensemble", options, ENSEMBLE_OPTIONS);
+    requireKnownOptions("Ensemble", options, ENSEMBLE_OPTIONS);
     this.world = new Simulator({
       ...knownOptions(options, SIMULATOR_OPTIONS),
       listeners: [this.roles, powerLosses, moves, ...(options.listeners ?? [])],

@@ -1,6 +1,6 @@
 /**
  * Warns of mistakes in the faults that a user's code gives to a simulator. Such a fault does less than was meant, so a
- * wrong test could pass. They are only warnings, because earlier releases accepted these faults.
+ * wrong test could pass.
  */
 import * as v from "valibot";
 import { describeUnknown } from "../../core/base/unknown-name.ts";

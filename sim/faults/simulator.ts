@@ -13,8 +13,9 @@ import type { FactListener, Observer } from "./fact-listener.ts";
 import { observerOf } from "./fact-listener.ts";
 import { World } from "../world/world.ts";
 import type { HostOptionsInput, RunLimits, WorldOptions } from "../world/world.ts";
-import type { OptionNames } from "../../core/base/warnings.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
+import type { OptionNames } from "../../core/base/options.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
+import { warnOnce } from "../../core/base/warnings.ts";
 import type { Strike } from "./fault-log.ts";
 import { FaultLog } from "./fault-log.ts";
 import { FaultCheck } from "./fault-check.ts";
@@ -90,7 +91,7 @@ export class Simulator extends World implements FaultWorld {
 
   constructor(options: WithFaultInputs<SimulatorOptions>) {
     super(options);
-    warnOfUnknownOptions("Simulator", options, { ...SIMULATOR_OPTIONS, disk: true });
+    requireKnownOptions("Simulator", options, { ...SIMULATOR_OPTIONS, disk: true });
     this.#hostsInRole = options.hostsInRole;
     super.hear({ onExit: (host) => this.faultLog.exited(host) });
     if ((options.onExit?.length ?? 0) < 2) super.hear({ onExit: (host, _power, exit) => warnOfError(host, exit) });

@@ -6,7 +6,7 @@ import type { Simulator } from "../faults/simulator.ts";
 import type { ProbeStart } from "./probe-runner.ts";
 import type { ClientHistory } from "../workload/history.ts";
 import type { Mark } from "./marks.ts";
-import type { OptionNames } from "../../core/base/warnings.ts";
+import type { OptionNames } from "../../core/base/options.ts";
 import type { FactListener, Observer } from "../faults/fact-listener.ts";
 import type { Subjects } from "../base/finding.ts";
 import type { InvariantId } from "../base/invariants.ts";

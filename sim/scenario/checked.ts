@@ -1,5 +1,6 @@
 /** Validates a scenario that a program has built, as if it came from a file. */
-import { knownOptions, warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
+import { knownOptions, requireKnownOptions } from "../../core/base/options.ts";
+import { warnOnce } from "../../core/base/warnings.ts";
 import { plain } from "../base/schema.ts";
 import { withFaultsRead } from "../faults/input.ts";
 import { readScenario, SCENARIO_FIELDS } from "./file.ts";
@@ -9,11 +10,11 @@ import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "./settings.ts";
 import { unrolled } from "./unroll.ts";
 
 /**
- * Calls `run` with the scenario's repetitions written out. An invalid scenario gets only a warning, because earlier
- * releases ran it. If it cannot run at all, a {@link ScenarioError} names its problems.
+ * Calls `run` with the scenario's repetitions written out. An unknown field is refused, and an invalid value gets a
+ * warning. If the scenario cannot run at all, a {@link ScenarioError} names its problems.
  */
 export function runChecked<T>(given: Scenario, run: (scenario: Scenario) => T): T {
-  warnOfUnknownOptions("scenario", given, SCENARIO_FIELDS);
+  requireKnownOptions("scenario", given, SCENARIO_FIELDS);
   const problems = problemsIn(given);
   if (problems === undefined) return run(unrolled(withFaultsRead<Scenario>(given)));
   warnOnce(`The scenario "${given.name}" is invalid, so its run may not test what it says:\n${problems}`);

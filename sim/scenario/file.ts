@@ -43,7 +43,7 @@ import { procedureSchema } from "./procedure.ts";
 import { recipeSchema } from "../workload/recipes.ts";
 import { faultSchema } from "../faults/table.ts";
 import { stepSchema } from "../workload/steps.ts";
-import type { OptionNames } from "../../core/base/warnings.ts";
+import type { OptionNames } from "../../core/base/options.ts";
 import { repeatSchema } from "../base/repeat.ts";
 import { whenSchema } from "../faults/when.ts";
 import { eventExpectationsSchema, leaderExpectationsSchema } from "./expectations.ts";
@@ -157,7 +157,9 @@ const SCENARIO = {
 };
 
 /** The fields that `scenario` knows. The compiler checks that a file can have each of them. */
-export const SCENARIO_FIELDS: OptionNames<Scenario> = namesOf(SCENARIO);
+const FILE_ONLY = { version: true, failure: true, $schema: true } as const;
+/** Includes the fields that only a file has, since a program may run a file that it has parsed itself. */
+export const SCENARIO_FIELDS: OptionNames<Scenario> = { ...namesOf(SCENARIO), ...FILE_ONLY };
 export const CLIENT_FIELDS: OptionNames<ClientPlan> = namesOf(CLIENT);
 
 function namesOf<T extends object>(entries: T): OptionNames<T> {

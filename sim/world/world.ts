@@ -22,7 +22,7 @@ import { Trace } from "./kernel/trace.ts";
 import type { Traced } from "./kernel/trace.ts";
 import { invariant } from "../../core/invariant.ts";
 import { withTripwires } from "./kernel/tripwires.ts";
-import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
 import { escapeLine } from "../../core/base/printable.ts";
 import { isThenable } from "../base/thenable.ts";
 
@@ -157,7 +157,7 @@ export class World implements Subject {
 
   /** Adds a host; call its `start` to boot it. Throws if the name is taken. */
   addHost(options: HostOptionsInput): SimHost {
-    warnOfUnknownOptions("addHost", options, {
+    requireKnownOptions("addHost", options, {
       name: true,
       boot: true,
       listens: true,
@@ -215,7 +215,7 @@ export class World implements Subject {
 
   /** Runs events until a limit is reached, and returns which; `quiet` if no events are left. */
   run(limits: RunLimits = {}): "quiet" | "time" | "events" | "when" {
-    warnOfUnknownOptions("A simulator's run", limits, { until: true, events: true, when: true });
+    requireKnownOptions("A simulator's run", limits, { until: true, events: true, when: true });
     const { when } = limits;
     const until = (limits.until ?? Infinity) * MICROS_PER_MILLI;
     let left = limits.events ?? Infinity;

@@ -42,7 +42,6 @@ const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
   "session-outlasts-any-period": { granted: 60_000, role: undefined },
   "node-outlasts-period": { time: 6000, period: 15_000, granted: 10_000, needed: 21_000 },
   "node-outlasts-any-period": { time: 55_000, period: 15_000, granted: 10_000, needed: 70_000 },
-  "unknown-option": { option: "restart", known: "daemon, restartAfter, env, args, freshModules" },
   "section-in-process": { name: "the lock" },
   "handled-bug": { event: "uncaughtException", error: "TypeError: work is not a function" },
   "unreachable-process": { address: "proxy:4000" },

@@ -158,7 +158,7 @@ test("checks that never ran get a warning, and fail a test in strict mode", asyn
 
 test("API mistakes that would silently disable a check are reported", async () => {
   expect((await run(() => process.exit(0), { daemon: true })).warnings.join()).toContain("exited with code 0");
-  expect((await run(() => {}, { deamon: true } as never)).warnings.join()).toContain("ignores the option deamon");
+  await expect(run(() => {}, { deamon: true } as never)).rejects.toThrow('no option "deamon". Did you mean "daemon"?');
   expect(await messageOf(simulate(ONCE, (world) => world.pause("server1", undefined as never)))).toContain(
     "needs lasts",
   );

@@ -151,7 +151,6 @@ test.each([
   ...[9, 10.5, NaN, Infinity, 10_000_001].map((within) => [{ hosts: HOSTS, within }, `not ${within}`]),
 ])("invalid options are refused: %#", (options, message) => expect(() => simulations(options)).toThrow(message));
 
-test("an unknown option causes a warning", async () => {
-  const warnings = await warningsOf(() => simulations({ hosts: HOSTS, within: 100, only: ["crash"] }));
-  expect(warnings).toEqual([expect.stringContaining('simulations ignores the unknown option "only"')]);
+test("an unknown option is refused", () => {
+  expect(() => simulations({ hosts: HOSTS, within: 100, only: ["crash"] })).toThrow('simulations has no option "only"');
 });

@@ -3,8 +3,8 @@ import * as fc from "fast-check";
 import type { Millis } from "../../core/actor.ts";
 import type { Act, MultiStep, Step } from "../../sim/workload/steps.ts";
 import { WATCHER_TYPES } from "../../sim/workload/steps.ts";
-import type { OptionNames } from "../../core/base/warnings.ts";
-import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import type { OptionNames } from "../../core/base/options.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
 
 /** Few paths, so that clients conflict. */
 const path: fc.Arbitrary<string> = fc.constantFrom("/a", "/b", "/a/c");
@@ -69,7 +69,7 @@ const INTERVAL: Millis = 100;
 
 /** The `steps` of one client in a scenario of `vivarium/sim`, in order of time. Shrinks to fewer and earlier steps. */
 export function steps(options: StepsOptions = {}): fc.Arbitrary<Step[]> {
-  warnOfUnknownOptions("steps", options, STEPS_OPTIONS);
+  requireKnownOptions("steps", options, STEPS_OPTIONS);
   const { ops, within = 3000, maxLength = 30 } = options;
   const known = Object.keys(OPERATIONS) as (keyof typeof OPERATIONS)[];
   const acts = (ops ?? known).map((op): fc.Arbitrary<Act> => {

@@ -12,7 +12,7 @@ import { randomOf } from "../runtime/globals.ts";
 import { modulesOf, resolveEntry } from "../runtime/modules/registry.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { running } from "../runtime/process-actor.ts";
-import { optionsAmong } from "./connect-arguments.ts";
+import { optionsAmong, withoutNodeOptions } from "./connect-arguments.ts";
 
 DEFAULT_TIMEOUT.subscribe((timeout) => {
   const process = running();
@@ -154,7 +154,7 @@ function isOfProcess(address: Address, { name, names, acceptors }: ProcessActor)
 
 /** A client that runs directly on the host of its process, which is faster than over simulated sockets. */
 function openOnHost(process: ProcessActor, hosts: string, { logger, ...options }: ConnectOptions): ZooKeeper {
-  return new ZooKeeper(hosts, withReplayOption(options), process.prng.next(), (actor) => {
+  return new ZooKeeper(hosts, withReplayOption(withoutNodeOptions(options)), process.prng.next(), (actor) => {
     if (options.sessionTimeout === undefined) process.sessions.withDefaultTimeout.add(actor);
     const host = process.launch(actor);
     process.hasNewWork = true;

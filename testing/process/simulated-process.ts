@@ -4,9 +4,7 @@ import type { Environment } from "./environment.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { running } from "../runtime/process-actor.ts";
 import { outOfSimulation } from "../platform/context.ts";
-import { warning } from "../warnings/warning.ts";
-import type { Warning } from "../warnings/warning.ts";
-import { warnOfMisplacedOptions } from "../../core/base/warnings.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
 
 /**
  * A process's main function, called at each start. Its result resolves {@link SimulatedProcess.done}.
@@ -59,18 +57,16 @@ export interface ProcessOptions {
   readonly freshModules?: boolean;
 }
 
-const PROCESS_OPTIONS = ["daemon", "restartAfter", "env", "args", "freshModules"];
+const PROCESS_OPTIONS = { daemon: true, restartAfter: true, env: true, args: true, freshModules: true } as const;
 
-/** Throws a TypeError for unusable arguments. Returns a warning for each unknown option. */
-export function validateProcess(name: string, main: unknown, options: ProcessOptions): Warning[] {
+/** Throws a TypeError for unusable arguments. */
+export function validateProcess(name: string, main: unknown, options: ProcessOptions): void {
   if (typeof name !== "string" || !(typeof main === "function" || typeof main === "string" || main instanceof URL)) {
     throw new TypeError("world.process: expected a name, and then a function or the URL or path of a module");
   }
   if (!((options.restartAfter ?? 0) >= 0))
     throw new TypeError("world.process: restartAfter must be 0 or more milliseconds");
-  warnOfMisplacedOptions("world.process", options);
-  const unknown = Object.keys(options).filter((key) => !PROCESS_OPTIONS.includes(key));
-  return unknown.map((option) => warning("unknown-option", { option, known: PROCESS_OPTIONS.join(", ") }));
+  requireKnownOptions("world.process", options, PROCESS_OPTIONS);
 }
 
 export interface ProcessControl {

@@ -10,7 +10,8 @@ import { VERDICT } from "../findings/excuses.ts";
 import { Truth } from "../findings/truth.ts";
 import { ONE_AT_A_TIME } from "../base/violation.ts";
 import type { World } from "../world/world.ts";
-import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
+import { warnOnce } from "../../core/base/warnings.ts";
 
 /** Options of {@link exclusive}. */
 export interface ExclusiveOptions {
@@ -52,7 +53,7 @@ const isAlone = (kinds: readonly string[]): boolean => kinds.length < 2;
  * is `one at a time: NAME`, or `NAME` with the option `fits`.
  */
 export function exclusive(world: World, name: string, options: ExclusiveOptions = {}): Exclusive {
-  warnOfUnknownOptions("exclusive", options, { grace: true, fits: true });
+  requireKnownOptions("exclusive", options, { grace: true, fits: true });
   if (typeof name === "object")
     warnOnce("exclusive takes a name before its options, and ignores options in its place.");
   const { grace = GRACE, fits = isAlone } = options;

@@ -14,7 +14,7 @@ import type { KnownFinding } from "../base/known.ts";
 import type { RealKind } from "../base/settings.ts";
 import { plannedFaultSchema } from "../faults/validate.ts";
 import type { RunOptions } from "../state/plan.ts";
-import { warnOfMisplacedOptions } from "../../core/base/warnings.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
 
 /** Options of `simulate`. Durations are in virtual milliseconds, except `runFor` and `shrinkFor`. */
 export interface SimulateOptions<Values = unknown> extends RunOptions {
@@ -159,7 +159,8 @@ export interface Caller {
 export function validateOptions(options: SimulateOptions, body: unknown, faultPeriod: Millis, caller: Caller): void {
   const refuse = (problems: string): Error => new TypeError(`${caller.name}: ${problems}`);
   if (typeof body !== "function") throw refuse("expected options, which may be {}, and then a function");
-  warnOfMisplacedOptions(caller.name, options);
+  // The schema below checks the keys of an object.
+  if (typeof options !== "object" || Array.isArray(options)) requireKnownOptions<object>(caller.name, options, {});
   const fake = findFakeTimers();
   if (fake !== undefined) throw refuse(fake);
   const json = JSON.stringify({ ...options, values: undefined }, (key, value) =>

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { escapeLine } from "../../core/base/printable.ts";
 import { Prng } from "../../core/base/prng.ts";
-import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
 import { streamOf } from "../for-all/library.ts";
 import { drawSimulation } from "./draw.ts";
 import { simplified, withFewerFaults } from "./shrink.ts";
@@ -19,7 +19,7 @@ const WITHIN_MAX = 10_000_000;
  * Throws a TypeError or a RangeError for invalid options.
  */
 export function simulations(options: SimulationsOptions): fc.Arbitrary<Simulation> {
-  warnOfUnknownOptions("simulations", options, { hosts: true, within: true });
+  requireKnownOptions("simulations", options, { hosts: true, within: true });
   checkHosts(options?.hosts);
   checkWithin(options.within);
   return new SimulationArbitrary({ hosts: [...options.hosts], within: options.within });

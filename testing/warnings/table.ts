@@ -10,8 +10,6 @@ export const WARNINGS = {
       "To grant it and scale the faults to it, pass sessionTimeout: <requested> to simulate."],
     "session-outlasts-faults": ["Generated faults are too short to expire a session of <granted> ms.",
       "To scale them, pass sessionTimeout: <granted> to simulate."],
-    "unknown-option": ["world.process ignores the option <option>; it knows <known>.",
-      "Correct or remove it."],
     "section-in-process": ['"<name>" was created inside a process.',
       "Each call of exclusive makes a separate section: create it once, in the test body."],
     "idle-module": ["<name> ended without using the network or a timer.",

@@ -156,7 +156,7 @@ export class Runner implements ProcessControl {
 
   process<T>(name: string, main: Main<T> | string | URL, options: ProcessOptions = {}): SimulatedProcess<T> {
     if (this.#processes.has(name) || this.servers.includes(name)) throw new Error(`the name ${name} is already in use`);
-    for (const unknown of validateProcess(name, main, options)) this.coverage.warnings.add(unknown);
+    validateProcess(name, main, options);
     const process = new SimulatedProcess<T>(name, options, this);
     const supervisor = new Supervisor(this, process as SimulatedProcess, main);
     this.#processes.set(name, supervisor);

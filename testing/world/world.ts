@@ -26,7 +26,7 @@ import { Truth } from "../findings/truth.ts";
 import type { NodeSeen } from "../base/tree.ts";
 import type { ReportViolation, Violation } from "../base/violation.ts";
 import { describeValue, TreeUnavailable, valueOf } from "../base/violation.ts";
-import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import { requireKnownOptions } from "../../core/base/options.ts";
 import type { Runner } from "./runner.ts";
 
 /** Options of {@link World.arm} and {@link World.loseReply}. */
@@ -154,12 +154,12 @@ export class World {
   }
   /** Injects a fault when its trigger fires. The test fails if that never happens, unless it is `optional`. */
   arm(when: When, fault: FaultInput, options: ArmOptions = {}): void {
-    warnOfUnknownOptions("world.arm", options, { optional: true });
+    requireKnownOptions("world.arm", options, { optional: true });
     this.scheduleTracked({ when, fault: faultOf(fault), ...options }, callers(1).join());
   }
   /** The client's nth write from now is committed, and its connection breaks before the reply, whichever server it uses. */
   loseReply(client: string, nth: number = 1, options: ArmOptions = {}): void {
-    warnOfUnknownOptions("world.loseReply", options, { optional: true });
+    requireKnownOptions("world.loseReply", options, { optional: true });
     const site = callers(1).join();
     for (const to of this.servers) {
       this.scheduleTracked(

@@ -1,7 +1,7 @@
 /**
  * While an actor's handler runs, the platform's clock, randomness and timers throw an error that names the handler:
  * code that uses them would not replay. The traps are installed for the length of a run, and test one variable, so they
- * cost one store per event. In `boot` and `deadline()` they only warn, because earlier releases ran such actors.
+ * cost one store per event. In `boot` and `deadline()` they only warn.
  */
 import { escapeLine } from "../../../core/base/printable.ts";
 import { warnOnce } from "../../../core/base/warnings.ts";
@@ -91,7 +91,7 @@ export function withTripwires<T>(body: () => T): T {
   }
 }
 
-/** Calls `boot`. Outside a run, a trap that it stores only warns later, as earlier releases gave it the real function. */
+/** Calls `boot`. Outside a run, a trap that it stores only warns later. */
 export function withBootTripwires<T>(boot: () => T): T {
   if (depth > 0) return boot();
   let isBooting = true;

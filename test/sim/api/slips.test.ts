@@ -67,7 +67,6 @@ test.each([
   ['does not wait for an async "attach"', () => runScenario(IDLE, { attach: async () => {} })],
   ['Did you mean "partition"?', () => drawScenario(1, { only: ["crash", "partion"] })],
   ['Did you mean "DIFF"?', () => runNamedScenario({ ...ENTRY, never: ["DIF"] })],
-  ['Did you mean "told"?', () => runNamedScenario({ ...ENTRY, tolds: ["client1 create /a: OK"] })],
   ['Did you mean "committed"?', () => arm({ host: "a", fact: "comitted" })],
   ['Did you mean "sync"?', () => arm({ host: "a", disk: "synk" })],
   ['Did you mean "started"?', () => arm({ host: "a", event: "statred" })],

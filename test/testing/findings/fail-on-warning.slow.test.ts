@@ -11,7 +11,6 @@ const leaveTimer = () => setTimeout(() => {}, 60_000);
 test.each([
   ["still had a timer", leaveTimer],
   ["never exercised", (world) => noOrphans(world, "/lokcs")],
-  ["ignores the option", (world) => world.process("bob", visit, { deamon: true })],
   ["returned false", (world) => world.process("bob", () => false)],
 ])('the warning "%s" fails a test with failOnWarning, unless it is intended', async (text, slip) => {
   const body = withVisit(slip);
