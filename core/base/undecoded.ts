@@ -13,6 +13,11 @@ export const UNDECODED: string =
 export const UNMARKED_UTF16: string =
   "it has NUL characters, as UTF-16 without a byte order mark has. Save it as UTF-8";
 
+/** The cause of a mark in `text`. */
+export function whyUndecoded(text: string): string {
+  return text.includes("\0") ? UNMARKED_UTF16 : UNDECODED;
+}
+
 export function markUndecoded(text: string): string {
   return text.replaceAll("\ufffd", MARK);
 }

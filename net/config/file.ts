@@ -9,6 +9,7 @@ import { reportUnmetAdminKeys } from "./admin-findings.ts";
 import { applyProperty, findRow, mergeProperties, redact } from "./apply.ts";
 import { Findings } from "./findings.ts";
 import { reportIdleKeys } from "./idle-keys.ts";
+import { whyDataIsElsewhere } from "./latin1-directory.ts";
 import { misreadLine } from "./member-lines.ts";
 import { ADMIN_DEFAULTS } from "./monitoring-keys.ts";
 import type { AdminSettings } from "./monitoring-keys.ts";
@@ -169,6 +170,11 @@ function configure(
     report("dataDir", "is missing; it names the directory for this server's data");
     return undefined;
   }
+  for (const key of ["dataDir", "dataLogDir"] as const) {
+    const elsewhere = draft[key] && whyDataIsElsewhere(draft[key]);
+    if (elsewhere) report(key, elsewhere);
+  }
+  if (invalid.has("dataDir")) return undefined;
   const source: ConfigSource = {
     file,
     where,

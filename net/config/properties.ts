@@ -1,5 +1,5 @@
 /** The syntax of Java property files, with line numbers (Java: java.util.Properties). */
-import { hasUndecoded, UNDECODED } from "../../core/base/undecoded.ts";
+import { hasUndecoded, whyUndecoded } from "../../core/base/undecoded.ts";
 
 export interface Property {
   readonly key: string;
@@ -35,7 +35,7 @@ export function parseProperties(text: string): Properties {
       if (i + 1 === lines.length) break;
       logical += lines[++i]!.replace(BLANK, "");
     }
-    if (hasUndecoded(logical)) return { kind: "malformed", line, reason: UNDECODED };
+    if (hasUndecoded(logical)) return { kind: "malformed", line, reason: whyUndecoded(logical) };
     const [rawKey, rawValue] = split(logical);
     const key = unescape(rawKey);
     const value = unescape(rawValue);

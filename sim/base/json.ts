@@ -1,7 +1,7 @@
 /** JSON as people edit it: comments, trailing commas and a byte-order mark are accepted. */
 import type { ParseError } from "jsonc-parser";
 import { getNodeValue, parseTree, printParseErrorCode, stripComments, visit } from "jsonc-parser";
-import { hasUndecoded, UNDECODED } from "../../core/base/undecoded.ts";
+import { hasUndecoded, whyUndecoded } from "../../core/base/undecoded.ts";
 
 const LINE_END = /\r\n?|\n/;
 
@@ -9,7 +9,7 @@ const LINE_END = /\r\n?|\n/;
 export function parseJson(json: string): unknown {
   const text = json.replace(/^\uFEFF/, "");
   const undecoded = hasUndecoded(text) ? stripComments(text, " ").split(LINE_END).findIndex(hasUndecoded) : -1;
-  if (undecoded >= 0) throw new SyntaxError(`line ${undecoded + 1}: ${UNDECODED}`);
+  if (undecoded >= 0) throw new SyntaxError(`line ${undecoded + 1}: ${whyUndecoded(text)}`);
   try {
     return JSON.parse(text);
   } catch {

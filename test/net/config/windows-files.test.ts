@@ -76,3 +76,25 @@ test("doctor: ends if the drive of dataDir does not exist", async () => {
   const { findings } = await diagnose(file, {});
   expect(findings.map(({ message }) => message)).toContainEqual(expect.stringContaining("version-2 does not exist"));
 });
+
+test.each(["dataDir", "dataLogDir"])("encodings: data under the Latin-1 reading of %s is not left behind", (key) => {
+  const site = new Site(`${key}=./données`);
+  expect(readConfigFile(site.file)[key]).toBe(site.path("données"));
+  site.write("donnÃ©es/version-2/log.1", "");
+  let advice;
+  try {
+    readConfigFile(site.file);
+  } catch (error) {
+    advice = /Latin-1 .* write (.*)/.exec(error.message)[1];
+  }
+  site.write("données/version-2/log.1", "");
+  expect(readConfigFile(site.file)[key]).toBe(site.path("données"));
+  site.add(`${key}=`).write("zoo.cfg", `${fs.readFileSync(site.file, "utf8").trimEnd()}${advice}`);
+  expect(readConfigFile(site.file)[key]).toBe(site.path("donnÃ©es"));
+});
+
+test("encodings: UTF-16 without a mark is named as the cause, also beside a character that is not ASCII", () => {
+  const site = new Site();
+  site.write("zoo.cfg", Buffer.from("dataDir=données\n", "utf16le"));
+  expect(() => readConfigFile(site.file)).toThrow("UTF-16 without a byte order mark");
+});
