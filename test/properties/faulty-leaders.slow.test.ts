@@ -59,14 +59,19 @@ test.each(["server1", "server2"])(
   },
 );
 
+/** Boots members that pass each notification to `ignores` before they read it. */
+const bootIgnoring = (ignores) => (config, seed) => {
+  const peer = new Peer(config, seed);
+  const screen = peer.electionHost.screen.bind(peer.electionHost);
+  peer.electionHost.screen = (cx, from, n) => (ignores(from, peer.myId, n) ? "ignored" : screen(cx, from, n));
+  return peer;
+};
+
 test("a wiped member does not rejoin on the word of one follower that has no record of it (R4)", () => {
   let isLost = (_from, _to) => false;
-  class LossyPeer extends Peer {
-    screen(cx, from, n) {
-      return isLost(from, this.myId) ? "ignored" : super.screen(cx, from, n);
-    }
-  }
-  const ensemble = newEnsemble({ servers: 5, boot: (config, seed) => new LossyPeer(config, seed) });
+  let lost = 0;
+  const boot = bootIgnoring((from, to) => isLost(from, to) && ++lost > 0);
+  const ensemble = newEnsemble({ servers: 5, boot });
   const others = ["server1", "server3", "server4", "server5"];
   ensemble.start(...others);
   expect(ensemble.settle(10_000, others)).toBe(true);
@@ -80,24 +85,24 @@ test("a wiped member does not rejoin on the word of one follower that has no rec
   ensemble.strike({ kind: "loseDisk", host: "server2", down: 100 });
   ensemble.until(() => false, 300);
   expect(ensemble.until(() => ensemble.host("server2").actor?.serving, 20_000)).toBe(false);
+  expect(lost).toBeGreaterThan(0);
 });
 
 test("a corrupt notification with the highest round does not stop later elections (L3)", () => {
   let corrupts = true;
-  class CorruptingPeer extends Peer {
-    screen(cx, from, n) {
-      if (corrupts) n.round = ROUND_MAX;
-      corrupts = false;
-      return super.screen(cx, from, n);
-    }
-  }
-  const ensemble = newEnsemble({ boot: (config, seed) => new CorruptingPeer(config, seed) });
+  const boot = bootIgnoring((_from, _to, n) => {
+    if (corrupts) n.round = ROUND_MAX;
+    corrupts = false;
+    return false;
+  });
+  const ensemble = newEnsemble({ boot });
   ensemble.start();
   for (let i = 0; i < 5; i++) {
     expect(ensemble.settle(12_000)).toBe(true);
     ensemble.strike({ kind: "crash", host: ensemble.leader(), seed: 0, down: 50 });
     ensemble.until(() => false, 100);
   }
+  expect(corrupts).toBe(false);
 });
 
 test("two servers do not keep following a dead leader because of each other's notifications (L3)", () => {

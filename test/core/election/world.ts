@@ -18,14 +18,13 @@ export class World {
   readonly #ids: number[];
 
   constructor(members: QuorumConfig, { seed = 1, disks = new Map<number, Disk>() } = {}) {
-    class Claiming extends Peer {
-      override lastZxid(): Zxid {
-        return (super.currentEpoch() === 0 && disks.get(this.myId)?.zxid) || super.lastZxid();
-      }
-      override currentEpoch(): number {
-        return super.currentEpoch() || (disks.get(this.myId)?.epoch ?? 0);
-      }
-    }
+    const claiming = (peer: Peer): Peer => {
+      const host = peer.electionHost;
+      const [lastZxid, currentEpoch] = [host.lastZxid.bind(host), host.currentEpoch.bind(host)];
+      host.lastZxid = () => (currentEpoch() === 0 && disks.get(peer.myId)?.zxid) || lastZxid();
+      host.currentEpoch = () => currentEpoch() || (disks.get(peer.myId)?.epoch ?? 0);
+      return peer;
+    };
     const ensemble = {
       ...DEFAULT_ENSEMBLE_CONFIG,
       members: members.text(),
@@ -38,7 +37,7 @@ export class World {
       listeners: [{ fact: (host, name) => void (name === "elected" && this.decided.add(host)) }],
       servers: Math.max(...this.#ids),
       disk: { append: NOW, sync: NOW, read: NOW, names: NOW, notify: NOW, capacity: Infinity },
-      boot: (config, bootSeed) => new Claiming({ ...config, tickTime: 200, ensemble }, bootSeed),
+      boot: (config, bootSeed) => claiming(new Peer({ ...config, tickTime: 200, ensemble }, bootSeed)),
     });
   }
 

@@ -170,8 +170,3 @@ test.each([
   const failure = await failureOf(simulate(ONCE, (world) => property(world, "owners", wrap(check), 100)));
   expect(failure.cause).toMatchObject({ expected: ["ann", "bob"] });
 });
-
-test("an entry of intended may quote the warning of version 0.5", async () => {
-  const intended = ["no fault explains, and was restarted: Error: submitted twice"];
-  expect(await warningsOf(twice, { intended })).toEqual([]);
-});

@@ -43,10 +43,6 @@ test.each([
   expect(await noticesOf({ faultPeriod }, service(55_000))).toEqual([expect.stringContaining(advice)]),
 );
 
-test.each([6000, 55_000])("a quoted advice for the session alone silences the notice after %i ms", async (warmUp) =>
-  expect(await noticesOf({ faultPeriod: 3000, intended: ["Set faultPeriod: 15000"] }, service(warmUp))).toEqual([]),
-);
-
 /** It fails only in the long outage at the start, which comes before its node. */
 const givesUp = (warmUp) => (world) => {
   const main = async ({ connect, sleep, now }) => {
