@@ -1,5 +1,5 @@
 /** A temporary project in which the built package and this checkout's dependencies are installed. */
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
@@ -22,7 +22,9 @@ export function userProject(folder: string = "vivarium-project-"): UserProject {
     mkdirSync(modules);
     for (const name of readdirSync(path.join(ROOT, "node_modules")))
       symlinkSync(path.join(ROOT, "node_modules", name), path.join(modules, name));
-    for (const name of ["package.json", "dist", "examples"])
+    const { packages } = JSON.parse(readFileSync(path.join(ROOT, "package-lock.json"), "utf8"));
+    const bundled = Object.keys(packages).filter((name) => packages[name].inBundle);
+    for (const name of ["package.json", "dist", "examples", ...bundled])
       cpSync(path.join(ROOT, name), path.join(modules, "vivarium", name), { recursive: true });
     write("package.json", "{}");
   });
