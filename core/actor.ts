@@ -173,7 +173,7 @@ export interface Context {
 
 /**
  * What the protocol decided, for logs, metrics and checkers. Observations, not effects: they are delivered at once and
- * also count when the event is later dropped. A host that does not care gives {@link NO_FACTS}.
+ * also count when the event is later dropped. A host that does not care gives `NO_FACTS`.
  */
 export interface Facts {
   /** A log line. `fields` are printed as they are. */

@@ -28,7 +28,7 @@ export const THEMES: readonly Theme[] = [
   { title: "Leaders and elections", scenarios: ELECTIONS },
   { title: "Epochs", scenarios: EPOCHS },
   { title: "Learner synchronization", scenarios: SYNCHRONIZATION },
-  { title: "Diverging hiscenarios", scenarios: HISTORIES },
+  { title: "Diverging histories", scenarios: HISTORIES },
   { title: "Reconfiguration", scenarios: RECONFIGURATION },
   { title: "Leader loss during reconfiguration", scenarios: RECONFIGURATION_FAILOVER },
   { title: "Power loss", scenarios: STORAGE },

@@ -1,7 +1,7 @@
 import type { Operation, Process } from "../history.ts";
 import type { Value } from "../values.ts";
 
-/** A history read from a file. Validate it against a model with {@link findInvalidOperation}. */
+/** A history read from a file. */
 export interface Recorded {
   /** The operations, not yet validated. */
   readonly operations: readonly Operation[];

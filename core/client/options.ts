@@ -136,7 +136,7 @@ export interface EncodingOption {
 }
 /** The options of a read that returns a string. */
 export interface AsText {
-  /** See {@link EncodingOption}. */
+  /** Invalid bytes become U+FFFD, and null stays null. */
   readonly encoding: "utf8" | "utf-8";
 }
 /** Options of `create` and `create2`. */

@@ -103,9 +103,9 @@ export interface Scenario {
   readonly oneVolume: boolean;
   /** Default: {@link FAST_NETWORK}. */
   readonly network: NetworkProfile;
-  /** Default: {@link FAST_DISK}. */
+  /** Each server's disk. Default: a fast one that never fills up. */
   readonly disk: DiskProfile;
-  /** The servers' clocks, by id from 1; {@link STEADY_CLOCK} beyond the list. */
+  /** The servers' clocks, by id from 1; beyond the list, they have no drift or timer slack. */
   readonly clocks: readonly ClockProfile[];
   /** The clients and their steps. */
   readonly clients: readonly ClientPlan[];
