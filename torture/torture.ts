@@ -1,5 +1,7 @@
 /** Runs failure modes (known bugs of ZooKeeper client code, as simulated tests) over seeds. */
 import "../testing/register.ts";
+import { requireKnownOptions } from "../core/base/options.ts";
+import type { OptionNames } from "../core/base/options.ts";
 import { Recorder } from "../testing/report/recorder.ts";
 import { runOnce } from "../testing/run/run.ts";
 import type { Violation } from "../testing/base/violation.ts";
@@ -17,6 +19,8 @@ export interface Seeds {
   readonly target?: "apache" | undefined;
 }
 
+const SEEDS_OPTIONS: OptionNames<Seeds> = { first: true, count: true, target: true };
+
 /** A failed run of a mode. */
 export interface Failure {
   /** The seed that reproduces it. */
@@ -32,14 +36,12 @@ export function withTarget(mode: Mode, target: Seeds["target"]): Mode {
 }
 
 /** Runs `test` for each seed. Resolves with the first failure, or undefined if all pass. Deterministic. */
-export async function torture(
-  mode: Mode,
-  test: ModeTest,
-  { first, count, target }: Seeds,
-): Promise<Failure | undefined> {
+export async function torture(mode: Mode, test: ModeTest, seeds: Seeds): Promise<Failure | undefined> {
+  const { first, count, target } = seeds;
   warnOfMissingPlan(mode.plan);
   const { plan } = withTarget(mode, target);
   validateSeeds(first, count);
+  requireKnownOptions("torture", seeds, SEEDS_OPTIONS);
   for (let seed = first; seed < first + count; seed++) {
     const { violation } = await runOnce({ ...plan, seed }, checkedTest(test));
     if (violation !== undefined) return { seed, violation };
@@ -52,9 +54,10 @@ export async function timelineOfSeed(
   mode: Mode,
   test: ModeTest,
   seed: number,
-  { target }: Pick<Seeds, "target"> = {},
+  options: Pick<Seeds, "target"> = {},
 ): Promise<string> {
-  const { plan, title } = withTarget(mode, target);
+  requireKnownOptions("timelineOfSeed", options, SEEDS_OPTIONS);
+  const { plan, title } = withTarget(mode, options.target);
   const recorder = new Recorder();
   const outcome = await runOnce({ ...plan, seed }, checkedTest(test), recorder);
   return recorder.report(undefined, title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) })

@@ -27,6 +27,8 @@ export function validateArguments(history: History, model: AnyModel, limits: Sea
 function validateLimits(limits: SearchLimits): void {
   if (typeof limits !== "object")
     return warnOnce(`The linearizability checker ignores a ${typeof limits} in place of its options. Pass { steps }.`);
+  if (Array.isArray(limits) && limits.length > 0)
+    throw new TypeError("The linearizability checker takes an object of options, not an array.");
   // As in core/base/options.ts, a class instance may have fields of its own.
   const prototype: unknown = Object.getPrototypeOf(limits);
   const isInstance = prototype !== null && Object.getPrototypeOf(prototype) !== null;

@@ -5,6 +5,13 @@ import { warnOnce } from "./warnings.ts";
 /** The names of the options `T`. The compiler checks that none is missing. */
 export type OptionNames<T> = Readonly<Record<keyof T, true>>;
 
+type OptionalKey<T> = { [Key in keyof T]-?: object extends Pick<T, Key> ? Key : never }[keyof T];
+
+/** The keys of `defaults`, and the `optional` ones that it may lack. */
+export function namesOf<T extends object>(defaults: T, optional: Record<OptionalKey<T>, true>): OptionNames<T> {
+  return Object.fromEntries(Object.keys({ ...defaults, ...optional }).map((name) => [name, true])) as OptionNames<T>;
+}
+
 /** Other libraries' names for an option, in lower case. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   tls: ["ssl", "secure", "usessl", "usetls", "ssloptions", "ca", "cert", "key", "pfx", "rejectunauthorized"],
@@ -91,6 +98,7 @@ function adviceOn(name: string, names: object): string {
     (each) => known.includes(each) && SYNONYMS[each]!.includes(name.toLowerCase()),
   );
   if (synonym === "signal") return "For a time limit, pass { signal: AbortSignal.timeout(ms) }.";
+  if (synonym === "mode") return 'Pass a mode, such as { mode: "ephemeral_sequential" }.';
   const meant = synonym ?? known[lower.indexOf(near ?? "")];
   if (meant !== undefined) return `Did you mean "${meant}"?`;
   return `${known.length === 1 ? "Its only option is" : "Its options are"} ${known.join(", ")}.`;

@@ -3,10 +3,8 @@ import type { OptionNames } from "../base/options.ts";
 import { requireOptionNames, requireOptions } from "./errors.ts";
 import type { CreateOptions, Data } from "./operations.ts";
 import type { CallOptions, VersionOption } from "./options.ts";
+import { CREATE_FIELDS, FIELDS, SET_FIELDS } from "./transactions.ts";
 import type { WriteOperation, WriteResult } from "./transactions.ts";
-
-const CREATE_OPTIONS: OptionNames<CreateOptions> = { mode: true, acl: true, ttl: true };
-const VERSION_OPTION = { version: true } as const;
 
 /**
  * Collects operations for one atomic `multi`. Get one from {@link ZooKeeper.transaction}. A method that adds an operation
@@ -22,19 +20,19 @@ export class Transaction {
 
   /** Adds a create. */
   create(path: string, data: Data = null, options: CreateOptions = {}): this {
-    return this.#add({ type: "create", path, data }, options, CREATE_OPTIONS);
+    return this.#add({ type: "create", path, data }, options, CREATE_FIELDS);
   }
   /** Adds a delete. */
   delete(path: string, options?: Pick<VersionOption, "version">): this {
-    return this.#add({ type: "delete", path, version: options?.version }, options, VERSION_OPTION);
+    return this.#add({ type: "delete", path, version: options?.version }, options, FIELDS);
   }
   /** Adds a write of the node's data. */
   setData(path: string, data: Data, options?: Pick<VersionOption, "version">): this {
-    return this.#add({ type: "setData", path, data, version: options?.version }, options, VERSION_OPTION);
+    return this.#add({ type: "setData", path, data, version: options?.version }, options, SET_FIELDS);
   }
   /** Adds a condition: the transaction fails unless the node exists, with `version` if that is given. */
   check(path: string, options?: Pick<VersionOption, "version">): this {
-    return this.#add({ type: "check", path, version: options?.version }, options, VERSION_OPTION);
+    return this.#add({ type: "check", path, version: options?.version }, options, FIELDS);
   }
 
   /** Sends the operations and resolves with their results in order. Rejects as {@link ZooKeeper.multi}. */

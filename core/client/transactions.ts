@@ -89,9 +89,9 @@ export function multiRead(reads: readonly ReadOperation[]): Operation<ReadResult
   };
 }
 
-const FIELDS = { type: true, path: true, version: true } as const;
-const SET_FIELDS = { ...FIELDS, data: true } as const;
-const CREATE_FIELDS = { type: true, path: true, data: true, mode: true, acl: true, ttl: true } as const;
+export const FIELDS = { type: true, path: true, version: true } as const;
+export const SET_FIELDS = { type: true, path: true, data: true, version: true } as const;
+export const CREATE_FIELDS = { type: true, path: true, data: true, mode: true, acl: true, ttl: true } as const;
 
 function encoderOf(operation: WriteOperation): (root: Chroot) => MultiOp {
   const { path } = operation;

@@ -2,6 +2,7 @@
  * A server without an ensemble (Java: ZooKeeperServerMain, ZooKeeperServer). It recovers, serves clients, and keeps its
  * log and snapshots. This class routes events to the parts.
  */
+import { requireKnownOptions } from "../base/options.ts";
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
 import { Prng } from "../base/prng.ts";
@@ -86,6 +87,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
 
   /** No data is loaded before {@link onStarted}. `seed` decides every random choice. */
   constructor(config: ServerConfig, seed: number, options: StandaloneOptions = {}) {
+    requireKnownOptions("StandaloneServer", options, { mutants: true });
     this.#prng = new Prng(seed);
     this.#parts = new ServerParts(config, bugsOf(options.mutants), this.#prng, this, () => ({
       state: this.serving ? this.state : undefined,

@@ -1,4 +1,4 @@
-/** The exported forms of the functions that take options. They warn of unknown ones, which the simulator's own calls pass. */
+/** The exported forms of the functions that take options. They refuse unknown ones, which the simulator's own calls pass. */
 import { requireKnownOptions } from "../../core/base/options.ts";
 import { warnOfUnknownName } from "../../core/base/warnings.ts";
 import * as drawing from "../explore/draw-scenario.ts";

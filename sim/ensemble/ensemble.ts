@@ -22,6 +22,7 @@ import { MOVED_PORTS, PORTS } from "../wire/tap.ts";
 import { knownOptions, requireKnownOptions } from "../../core/base/options.ts";
 import type { OptionNames } from "../../core/base/options.ts";
 import { Peer } from "../../core/server/peer/peer.ts";
+import { ENSEMBLE_NAMES, SERVER_NAMES } from "./setting-names.ts";
 import type { PortName } from "./ports.ts";
 import { listenersOf, PORT_NAMES } from "./ports.ts";
 import type { Observer } from "../faults/fact-listener.ts";
@@ -47,9 +48,9 @@ export interface EnsembleOptions extends SimulatorOptions {
   readonly config?: Partial<ServerConfig>;
   /** Overrides of the ensemble settings. */
   readonly ensemble?: Partial<EnsembleConfig>;
-  /** Default: {@link FAST_DISK}. */
+  /** Each server's disk. Default: a fast one that never fills up. */
   readonly disk?: DiskProfile;
-  /** Each server's clock, by its position from 1. Default: {@link STEADY_CLOCK}. */
+  /** Each server's clock, by its position from 1. Default: no drift or timer slack. */
   readonly clockOf?: (id: number) => ClockProfile;
   /** Logs and snapshots share one directory, as when dataLogDir is not set. */
   readonly oneVolume?: boolean;
@@ -125,6 +126,8 @@ export class Ensemble {
 
   /** Replaces the settings for all later starts. */
   configure({ config, ensemble }: Pick<EnsembleOptions, "config" | "ensemble">): void {
+    requireKnownOptions("config", config, SERVER_NAMES);
+    requireKnownOptions("ensemble", ensemble, ENSEMBLE_NAMES);
     this.#config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...config };
     this.#ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...ensemble, members: this.members };
   }

@@ -43,6 +43,7 @@ import { procedureSchema } from "./procedure.ts";
 import { recipeSchema } from "../workload/recipes.ts";
 import { faultSchema } from "../faults/table.ts";
 import { stepSchema } from "../workload/steps.ts";
+import { namesOf } from "../../core/base/options.ts";
 import type { OptionNames } from "../../core/base/options.ts";
 import { repeatSchema } from "../base/repeat.ts";
 import { whenSchema } from "../faults/when.ts";
@@ -159,12 +160,8 @@ const SCENARIO = {
 /** The fields that `scenario` knows. The compiler checks that a file can have each of them. */
 const FILE_ONLY = { version: true, failure: true, $schema: true } as const;
 /** Includes the fields that only a file has, since a program may run a file that it has parsed itself. */
-export const SCENARIO_FIELDS: OptionNames<Scenario> = { ...namesOf(SCENARIO), ...FILE_ONLY };
-export const CLIENT_FIELDS: OptionNames<ClientPlan> = namesOf(CLIENT);
-
-function namesOf<T extends object>(entries: T): OptionNames<T> {
-  return Object.fromEntries(Object.keys(entries).map((name) => [name, true])) as OptionNames<T>;
-}
+export const SCENARIO_FIELDS: OptionNames<Scenario> = { ...namesOf(SCENARIO, {}), ...FILE_ONLY };
+export const CLIENT_FIELDS: OptionNames<ClientPlan> = namesOf(CLIENT, {});
 
 const TOO_NEW = `this release reads versions up to ${FORMAT_VERSION}; the file needs a newer Vivarium`;
 /** The schema of a file. The build turns it into dist/scenario.schema.json. descriptions.ts describes its keys. */

@@ -22,16 +22,19 @@ import { Trace } from "./kernel/trace.ts";
 import type { Traced } from "./kernel/trace.ts";
 import { invariant } from "../../core/invariant.ts";
 import { withTripwires } from "./kernel/tripwires.ts";
-import { requireKnownOptions } from "../../core/base/options.ts";
+import { namesOf, requireKnownOptions } from "../../core/base/options.ts";
 import { escapeLine } from "../../core/base/printable.ts";
 import { isThenable } from "../base/thenable.ts";
+
+const NETWORK_NAMES = namesOf(FAST_NETWORK, { highWater: true, synRetries: true });
+const DISK_NAMES = namesOf(FAST_DISK, {});
 
 export interface WorldOptions {
   /** Any safe integer. There is no unseeded mode. */
   readonly seed: number;
   /** Default: {@link FAST_NETWORK}. */
   readonly network?: NetworkProfile;
-  /** The disk of each host that `addHost` gives none. Default: {@link FAST_DISK}. */
+  /** The disk of each host that `addHost` gives none. Default: a fast one that never fills up. */
   readonly disk?: DiskProfile;
   /**
    * Any safe integer. With it, `cx.now` has a new origin at each start of each host, as in real processes. Without it,
@@ -56,7 +59,7 @@ export interface HostOptions {
   readonly boot: (seed: number, run: number, alias?: number) => Actor;
   /** The addresses that it accepts connections on. */
   readonly listens?: readonly Listening[];
-  /** Default: {@link STEADY_CLOCK}. */
+  /** Default: a clock without drift or timer slack. */
   readonly clock?: ClockProfile;
   /** Default: the simulator's `disk`. */
   readonly disk?: DiskProfile;
@@ -105,6 +108,8 @@ export class World implements Subject {
   constructor(options: WorldOptions) {
     this.seed = options.seed;
     this.#prng = new Prng(options.seed);
+    requireKnownOptions("network", options.network, NETWORK_NAMES);
+    requireKnownOptions("disk", options.disk, DISK_NAMES);
     this.#disk = options.disk ?? FAST_DISK;
     this.#origins = originsOf(options.clockSeed);
     const latencies = this.#prng.fork(`network${options.latencies ?? ""}`);
@@ -166,6 +171,7 @@ export class World implements Subject {
       oneVolume: true,
       turn: true,
     });
+    requireKnownOptions("disk", options.disk, DISK_NAMES);
     const { name } = options;
     invariant(!this.#hosts.has(name), "a host's name is its own");
     const prng = this.#prng.fork(`host ${name}`);

@@ -26,7 +26,7 @@ test("every planted-bug flag is read somewhere in core, and core reads no undefi
 });
 
 test("core uses the set of enabled planted bugs only to compute their flags", () => {
-  const allowed = /^readonly mutants\?: Mutants;$|bugsOf\(options\.mutants\)/;
+  const allowed = /^requireKnownOptions\("\w+", options, |^readonly mutants\?: Mutants;$|bugsOf\(options\.mutants\)/;
   expect(LINES.filter((line) => /mutant/i.test(line) && !allowed.test(line))).toEqual([]);
 });
 

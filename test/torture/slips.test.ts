@@ -26,3 +26,6 @@ test.each([
 ])("a warning says: %s", async (text, slip) => {
   expect(await warningsOf(slip)).toEqual([expect.stringContaining(text)]);
 });
+
+test("a misspelled target is refused", () =>
+  expect(torture(mode, naive, { ...ONE, traget: "apache" })).rejects.toThrow('Did you mean "target"?'));

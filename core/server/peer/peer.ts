@@ -6,6 +6,7 @@
  * - events.ts routes each event to the election, the role or the client port;
  * - role-host.ts and election-host.ts are what the roles (zab/) and the election may call.
  */
+import { requireKnownOptions } from "../../base/options.ts";
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../../actor.ts";
 import { Prng } from "../../base/prng.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -58,6 +59,7 @@ export class Peer implements Actor, PortServer {
 
   /** No data is loaded before {@link onStarted}. `seed` decides every random choice. */
   constructor(config: ServerConfig, seed: number, options: PeerOptions = {}) {
+    requireKnownOptions("Peer", options, { mutants: true, planted: true });
     const prng = new Prng(seed);
     this.config = config;
     this.myId = config.serverId;

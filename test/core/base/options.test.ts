@@ -6,10 +6,11 @@ import path from "node:path";
 import { expect, test, vi } from "vitest";
 import { findOrder, register } from "../../../check/index.ts";
 import { READ_ACL_UNSAFE } from "../../../core/client/index.ts";
+import { DEFAULT_SERVER_CONFIG, StandaloneServer } from "../../../core/index.ts";
 import { connect, startServer } from "../../../net/index.ts";
 import * as recipes from "../../../recipes/index.ts";
 import { runNamedScenario, SCENARIOS } from "../../../scenarios/catalogue.ts";
-import { drawScenario, runScenario, scenario } from "../../../sim/index.ts";
+import { drawScenario, Ensemble, runScenario, scenario, Simulator } from "../../../sim/index.ts";
 import { simulate } from "../../../testing/index.ts";
 import { TestServer } from "../../recipes/server.ts";
 import { warningsOf } from "../../support/warnings.ts";
@@ -54,7 +55,6 @@ test.each([
   ['create has no option "acls". Did you mean "acl"?', (zk) => zk.create("/n/a", "", { acls })],
   ['create2 has no option "acls"', (zk) => zk.create2("/n/a/b", "", { acls, recursive: true })],
   ['Did you mean "recursive"?', (zk) => zk.create("/n/a", "", { makepath: true })],
-  ['Did you mean "mode"?', (zk) => zk.create("/n/a", "", { ephemeral: true })],
   ["create takes an object of options, such as { acl }, not an array", (zk) => zk.create("/n/a", "", acls)],
   ['Did you mean "version"?', (zk) => zk.setData("/n", "stale", { expectedVersion: 7 })],
   ['setACL has no option "aversion"', (zk) => zk.setACL("/n", acls, { aversion: 7 })],
@@ -80,6 +80,13 @@ test.each([
   await expect(call(zk)).rejects.toEqual(refusal(text));
   expect(await zk.exists("/n")).toEqual(before);
   expect(zk.addedAuth()).toEqual([]);
+});
+
+test("a transaction takes an operation's own record as its options", async () => {
+  const zk = await server.client();
+  const node = { path: "/record", data: "a", mode: "ephemeral" };
+  await zk.transaction().create(node.path, node.data, node).commit();
+  expect(await zk.getEphemerals("/record")).toEqual(["/record"]);
 });
 
 test("a key whose value is undefined may have any name", async () => {
@@ -218,6 +225,12 @@ test.each([
   ['scenario has no option "fault"', () => runScenario({ ...scenario({ calmAt: 1 }), fault: [] })],
   ['runScenario has no option "mutant"', () => runScenario(scenario({ calmAt: 1 }), { mutant: "x" })],
   ['Did you mean "told"?', () => runNamedScenario({ ...SCENARIOS[0], tolds: [] })],
+  ['network has no option "latncy"', () => new Simulator({ seed: 1, network: { latncy: 5 } })],
+  ["disk.snyc: there is no such key", () => runScenario(scenario({ calmAt: 1, disk: { snyc: [1, 2] } }))],
+  ["config.tickTme: there is no such key", () => runScenario(drawScenario(1, { config: { tickTme: 5 } }))],
+  ['ensemble has no option "initLimt"', () => new Ensemble({ seed: 1, servers: 3, ensemble: { initLimt: 3 } })],
+  ['StandaloneServer has no option "mutant"', () => new StandaloneServer(DEFAULT_SERVER_CONFIG, 1, { mutant: "x" })],
+  ["not an array", () => findOrder({ operations: [read] }, register, [1])],
   ['checker has no option "step"', () => findOrder({ operations: [read] }, register, { step: 1 })],
 ])("the simulator and the checker refuse it: %s", (text, call) => expect(call).toThrow(text));
 

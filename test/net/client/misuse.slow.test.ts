@@ -33,7 +33,7 @@ test("the client refuses options that it would ignore, and a connect string that
     /options must be an object.*not a string$/,
   );
   await expect(zk.create("/x", "", { ephemeral: true } as object)).rejects.toThrow(
-    'there is no option "ephemeral"; write e.g. { mode: "ephemeral_sequential" }',
+    'no option "ephemeral". Pass a mode, such as { mode: "ephemeral_sequential" }',
   );
   await expect(zk.delete("/zookeeper", three)).rejects.toThrow(/such as .*\{ version: 3 \}.*, not a number$/);
   const signal = AbortSignal.timeout(10) as object;

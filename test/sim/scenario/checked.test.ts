@@ -24,7 +24,6 @@ test.each([
   [{ clients: [{ steps: [{ ...STEP, repeat: 3 }] }] }, "clients.0.steps.0.repeat: expected {"],
   [{ faults: [partition(100, "server-3")] }, "there is no server-3"],
   [{ faults: [partition(5000, "server3")] }, "all faults heal at 300 ms"],
-  [{ config: { tickTme: 5 } }, "config.tickTme"],
 ])("the API runs %j with a warning", (given, problem) => {
   for (const run of [runScenario, timelineOf, shrink])
     expect(warningsOf(() => run(short({ ...given, name: run.name })))).toContain(problem);
