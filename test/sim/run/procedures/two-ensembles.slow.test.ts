@@ -102,7 +102,8 @@ test.each(CONFIGURATIONS)(
 test("without the identity, the only copy is given up (H4)", () => {
   const withoutIdentity = around(PeerElectionHost, "report", (report) => {
     const { standing, ...rest } = report();
-    return { ...rest, standing: { ...standing, ensemble: undefined } };
+    const ensemble = { ...standing.ensemble, id: 0, beganEmpty: false, since: 0, spanIds: [] };
+    return { ...rest, standing: { ...standing, ensemble } };
   });
   const plant = () => [withoutIdentity(), around(PeerRoleHost, "refusesLeaderOf", () => false)()];
   const { procedure } = meeting(PLAIN, 9, "oldest");
