@@ -17,5 +17,5 @@ export function whyDataIsElsewhere(directory: string): string | undefined {
 }
 
 function hasData(directory: string): boolean {
-  return fs.existsSync(path.join(directory, "version-2"));
+  return fs.existsSync(path.resolve(directory, "version-2"));
 }

@@ -49,8 +49,9 @@ test("encodings: with reconfigEnabled, a zoo.cfg that the rewrite would damage i
   const site = new Site(...THREE, "reconfigEnabled=true").withId(2);
   const text = `# café\n${fs.readFileSync(site.file, "utf8")}`;
   const read = (name: string, bytes: Buffer) => (): unknown => readConfigFile(site.write(name, bytes));
+  const latin1Comment = Buffer.concat([Buffer.from("# café\n", "latin1"), fs.readFileSync(site.file)]);
   expect(read("zoo.cfg", utf16(text))).toThrow("save it as UTF-8");
-  expect(read("Zoë/zoo.cfg", Buffer.from(text, "latin1"))).not.toThrow();
+  expect(read("Zoë/zoo.cfg", latin1Comment)).not.toThrow();
   expect(read("Zoë/zoo.cfg", Buffer.from(`\uFEFF${text}`))).not.toThrow();
   expect(read("zoo.cfg", utf16(text.replace("reconfigEnabled=true", "")))).not.toThrow();
 });
@@ -78,7 +79,10 @@ test("doctor: ends if the drive of dataDir does not exist", async () => {
 });
 
 test.each(["dataDir", "dataLogDir"])("encodings: data under the Latin-1 reading of %s is not left behind", (key) => {
-  const site = new Site(`${key}=./données`);
+  // A relative name, because the temporary directory's own name may not be ASCII.
+  const site = new Site(`${key}=données`);
+  const cwd = vi.spyOn(process, "cwd").mockReturnValue(site.root);
+  onTestFinished(() => cwd.mockRestore());
   expect(readConfigFile(site.file)[key]).toBe(site.path("données"));
   site.write("donnÃ©es/version-2/log.1", "");
   let advice;
