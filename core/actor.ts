@@ -169,6 +169,8 @@ export interface Context {
   readonly facts: Facts;
   /** @internal Keeps large txns, which `send` and `append` then need not copy. A host need not have one. */
   readonly pool?: BufferPool | undefined;
+  /** @internal The simulator's source of secrets. Without it, a server calls `crypto.getRandomValues`. */
+  readonly randomBytes?: ((count: number) => Uint8Array) | undefined;
 }
 
 /**
@@ -251,7 +253,9 @@ export type ServerMark =
   | "initLimitPassed"
   | "newerClientRefused"
   | "sessionExpired"
-  | "localSessionExpired";
+  | "localSessionExpired"
+  | "passwordsOutdated"
+  | "publicPasswords";
 
 /** `order`: proposals or commits out of order. `digest`: a tree that lacks the digest of its txn. */
 export type Refusal = "file" | "message" | "order" | "digest" | "write";

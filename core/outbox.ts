@@ -87,6 +87,8 @@ export class Outbox implements Context {
   readonly facts: Facts;
   /** @internal The host sets it before the first event. */
   pool: BufferPool | undefined;
+  /** @internal */
+  randomBytes: Context["randomBytes"];
   /** What the host holds for a connection, this event's sends not included. */
   readonly #hostQueued: (conn: ConnId) => number;
 

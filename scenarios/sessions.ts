@@ -69,6 +69,24 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "sessions-outlive-a-change-of-passwords",
+      about:
+        "Servers restart with and without secretSessionPasswords=false. The passwords change, and every session resumes.",
+      passwords: { publicOneIn: 5 },
+      calmAt: 9000,
+      clients: ["server1", "server2", "server3"].map((server, i) =>
+        clientAt(server, [
+          { at: 300, op: "create", path: `/mine${i}`, mode: "ephemeral" },
+          { at: 8500, op: "exists", path: `/mine${i}` },
+        ]),
+      ),
+      faults: Array.from({ length: 24 }, (_, i) => crashAt(500 + 320 * i, `server${1 + (i % 3)}`, { down: 50 })),
+    }),
+    shows: ["public passwords", "election for the passwords"],
+    told: ["client1 exists /mine0: OK", "client2 exists /mine1: OK", "client3 exists /mine2: OK"],
+  },
+  {
+    scenario: scenario({
       name: "session-moves-from-idle-leader",
       about: "With no write since the election, a client moves from the leader to a follower and keeps its session.",
       clients: [

@@ -106,7 +106,7 @@ Limits:
   update the JSON file that is replayed. It keeps a copy of what it replaces in .vivarium/replaced, beside the file.
 - A run of more than a million events gets no list of causes.
 - With --real, the servers ignore a scenario's firstId, sizes, limits, weights, groups, turn, quorumSasl,
-  connectionTokens, phases and probes.
+  connectionTokens, passwords, phases and probes.
 - On real servers, time 0 is the end of the first election. --require-faults does not measure whether a faulty link
   had traffic.
 - If real servers leave a fault out and an expectation is then not met, the scenario is skipped. That gives exit

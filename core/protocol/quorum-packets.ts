@@ -7,8 +7,8 @@ import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { ChunkBuffer } from "../jute/chunks.ts";
 import { Reader } from "../jute/reader.ts";
-import { decodeUtf8 } from "../jute/utf8.ts";
-import type { Writer } from "../jute/writer.ts";
+import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
+import { Writer } from "../jute/writer.ts";
 import type { Id } from "./data.ts";
 import type { TxnDigest } from "./txns.ts";
 import type { Audit } from "../verify.ts";
@@ -44,6 +44,8 @@ export const PacketType = {
   handOver: 103,
   /** Follows the snapshot of a SNAP with data: the last zxid that the fuzzy snapshot may reflect, and its digest. */
   snapEnd: 104,
+  /** The state of the session passwords, as text. It precedes NEWLEADER, and follows whenever it changes. */
+  passwords: 105,
 } as const;
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 
@@ -269,6 +271,8 @@ export interface LearnerInfo {
   readonly takesExtensions?: boolean;
   /** It also accepts SNAPEND, and DIFF, TRUNC and SNAP whose data lists a random id for each epoch (the "lineage"). */
   readonly takesLineage?: boolean;
+  /** It also accepts PASSWORDS. This is the kind of session password that its configuration asks for. */
+  readonly passwords?: "secret" | "public";
 }
 
 /** `VIVA`, after what Java's leader reads. */
@@ -276,6 +280,8 @@ const VIVARIUM_MARK = 0x56495641;
 /** Follows the mark in a learner's first packet, and the protocol version in the answer to such a learner. */
 const EXTENSIONS = 1;
 const EXTENSIONS_WITH_LINEAGE = 2;
+/** In a learner's packet, a flag follows that asks for secret passwords. */
+const EXTENSIONS_WITH_PASSWORDS = 3;
 const LEARNER_INFO_BYTES = 20;
 
 export function writeLearnerInfo(w: Writer, info: LearnerInfo): void {
@@ -283,7 +289,10 @@ export function writeLearnerInfo(w: Writer, info: LearnerInfo): void {
   w.int(info.protocolVersion);
   w.long(info.configVersion);
   if (info.isVivarium) w.int(VIVARIUM_MARK);
-  if (info.takesExtensions === true) w.int(info.takesLineage === true ? EXTENSIONS_WITH_LINEAGE : EXTENSIONS);
+  if (info.passwords !== undefined) {
+    w.int(EXTENSIONS_WITH_PASSWORDS);
+    w.boolean(info.passwords === "secret");
+  } else if (info.takesExtensions === true) w.int(info.takesLineage === true ? EXTENSIONS_WITH_LINEAGE : EXTENSIONS);
 }
 
 /** Undefined if the data is too short, or the id or the version is not a non-negative safe integer. */
@@ -297,7 +306,10 @@ export function readLearnerInfo(data: Uint8Array | null): LearnerInfo | undefine
   const info = { serverId, protocolVersion, configVersion, isVivarium: r.remaining >= 4 && r.int() === VIVARIUM_MARK };
   const extensions = info.isVivarium && r.remaining >= 4 ? r.int() : 0;
   if (extensions < EXTENSIONS) return info;
-  return { ...info, takesExtensions: true, ...(extensions >= EXTENSIONS_WITH_LINEAGE && { takesLineage: true }) };
+  if (extensions < EXTENSIONS_WITH_LINEAGE) return { ...info, takesExtensions: true };
+  const withLineage = { ...info, takesExtensions: true, takesLineage: true };
+  if (extensions < EXTENSIONS_WITH_PASSWORDS || r.remaining === 0) return withLineage;
+  return { ...withLineage, passwords: r.boolean() ? "secret" : "public" };
 }
 
 function isCount(value: number): boolean {
@@ -311,18 +323,39 @@ export function readIntData(data: Uint8Array | null): number | undefined {
 }
 
 /** LEADERINFO: zxid is the new epoch with counter 0. */
-export function writeLeaderInfo(w: Writer, zxid: Zxid, takesExtensions: boolean = false): void {
-  writeIntPacket(w, PacketType.leaderInfo, zxid, PROTOCOL_VERSION, ...(takesExtensions ? [EXTENSIONS] : []));
+export function writeLeaderInfo(w: Writer, zxid: Zxid, takesExtensions = false, takesPasswords = false): void {
+  const extensions = takesPasswords ? [EXTENSIONS_WITH_PASSWORDS] : takesExtensions ? [EXTENSIONS] : [];
+  writeIntPacket(w, PacketType.leaderInfo, zxid, PROTOCOL_VERSION, ...extensions);
 }
 
 /** Whether LEADERINFO's data announces the extension packets. */
 export function leaderTakesExtensions(data: Uint8Array | null): boolean {
-  return data !== null && data.length >= 8 && new Reader(data, 4).int() >= EXTENSIONS;
+  return extensionsOfLeader(data) >= EXTENSIONS;
 }
 
-/** ACKEPOCH: the learner's last logged zxid and currentEpoch; -1 where it had already promised this epoch. */
-export function writeAckEpoch(w: Writer, lastZxid: Zxid, currentEpoch: number): void {
-  writeIntPacket(w, PacketType.ackEpoch, lastZxid, currentEpoch);
+/** Whether it announces PASSWORDS too. */
+export function leaderTakesPasswords(data: Uint8Array | null): boolean {
+  return extensionsOfLeader(data) >= EXTENSIONS_WITH_PASSWORDS;
+}
+
+function extensionsOfLeader(data: Uint8Array | null): number {
+  return data !== null && data.length >= 8 ? new Reader(data, 4).int() : 0;
+}
+
+/**
+ * ACKEPOCH: the learner's last logged zxid and currentEpoch; -1 where it had already promised this epoch. For a leader
+ * that takes PASSWORDS, the learner's own state of them follows as text.
+ */
+export function writeAckEpoch(w: Writer, lastZxid: Zxid, currentEpoch: number, passwords = ""): void {
+  const data = new Writer(4);
+  data.int(currentEpoch);
+  data.raw(encodeUtf8(passwords));
+  writePacket(w, PacketType.ackEpoch, lastZxid, data.bytes, 0, data.length);
+}
+
+/** The text after the epoch in ACKEPOCH's data. */
+export function readOfferedPasswords(data: Uint8Array): string {
+  return readTextData(data.subarray(4));
 }
 
 function writeIntPacket(w: Writer, type: number, zxid: Zxid, ...values: number[]): void {

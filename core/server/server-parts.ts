@@ -15,6 +15,7 @@ import { ServerStats } from "../pipeline/stats.ts";
 import { plantedReplies } from "../planted/server-clients.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { DiskRunner } from "../storage/disk/disk-runner.ts";
+import { SessionPasswords } from "../zab/passwords.ts";
 import type { PortServer } from "./clients/port.ts";
 import { ClientPort } from "./clients/port.ts";
 import type { ServerFacts } from "./monitoring/monitor.ts";
@@ -30,6 +31,7 @@ export class ServerParts {
   readonly replies: Replies;
   readonly disk: DiskRunner = new DiskRunner();
   readonly auth: AuthProviders;
+  readonly passwords: SessionPasswords;
   readonly port: ClientPort;
   readonly monitor: Monitor;
   readonly #server: PortServer;
@@ -43,6 +45,7 @@ export class ServerParts {
     this.stats = new ServerStats(config.slowRequestThreshold);
     this.replies = plantedReplies(bugs, this.stats) ?? new Replies(this.stats);
     this.auth = new AuthProviders(config.auth);
+    this.passwords = new SessionPasswords(config, this.disk);
     this.port = new ClientPort(
       config,
       this.limits,

@@ -22,6 +22,7 @@ import { bugsOf } from "../mutants.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { Word } from "../protocol/words.ts";
+import { reportPasswords } from "../session/password-messages.ts";
 import { SessionTracker } from "../session/tracker.ts";
 import { NO_DATABASE, startFailure } from "../storage/disk/damage.ts";
 import type { RunningJob } from "../storage/disk/disk-runner.ts";
@@ -35,6 +36,7 @@ import type { Image } from "../storage/rewrite/restore-files.ts";
 import { TxnLog } from "../storage/log/txn-log.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { NO_LISTENER } from "../tree/data-tree.ts";
+import type { SessionPasswords } from "../zab/passwords.ts";
 import type { RestoreOutcome, RestoreRequest } from "../zab/restore.ts";
 import { ANOTHER_RESTORE, answerRestore, whyUnusable } from "../zab/restore.ts";
 import type { ClientLink } from "./clients/connection.ts";
@@ -50,6 +52,7 @@ import { forgetMembers } from "./joined-members.ts";
 import type { Monitor } from "./monitoring/monitor.ts";
 import { RoleState } from "./role-state.ts";
 import { ServerParts } from "./server-parts.ts";
+import { StandalonePasswords } from "./standalone-passwords.ts";
 import { restoreAlone } from "./standalone-restore.ts";
 import type { Audit } from "../verify.ts";
 
@@ -76,6 +79,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   readonly #prng: Prng;
   readonly #port: ClientPort;
   readonly #files: FileCheck;
+  readonly #passwords: StandalonePasswords;
   #isRecovering = false;
   #serving: Serving | undefined;
   #stopping = false;
@@ -94,9 +98,11 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
       mode: this.mode,
       waiting: withRestore(waitForStorage(this.#writability, false), this.#files.restored, config.description),
       refusesWrites: this.refusingWrites,
+      passwords: this.serving ? reportPasswords(this.passwords.state!) : [],
       lacksFiles: this.#files.isSuspended,
     }));
     this.#port = this.#parts.port;
+    this.#passwords = new StandalonePasswords(this.#parts);
     this.#files = new FileCheck(this.#parts, {
       log: () => this.#serving?.log,
       isDamaged: () => false,
@@ -113,6 +119,9 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   }
   get #isDraining(): boolean {
     return this.#restore?.phase === "draining";
+  }
+  get passwords(): SessionPasswords {
+    return this.#parts.passwords;
   }
   get refusingWrites(): boolean {
     return this.#writability.writes === "refused";
@@ -154,12 +163,13 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
 
   onStarted(cx: Context): void {
     if (!this.#parts.start(cx)) return;
-    const { config, bugs, disk } = this.#parts;
+    const { config, bugs, disk, passwords } = this.#parts;
     const prng = this.#prng.fork("lineage");
     this.#isRecovering = true;
     disk.run(
       cx,
       function* (io) {
+        yield* passwords.load(io);
         yield* resolveLeftoverRestore(io, config);
         const recovered = yield* recover(io, config, bugs);
         yield* forgetMembers(io);
@@ -216,6 +226,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     if (this.serving) {
       if (!this.refusingWrites) serving.role.expire(cx);
       if (!this.#files.isSuspended) serving.role.snapshots.onDeadline(cx, this.#files.restored);
+      if (!this.#files.isSuspended) this.#passwords.onDeadline(cx, serving.state.sessions);
       this.#port.onDeadline(cx);
     }
     this.#port.resumeHeld(cx);
@@ -240,7 +251,8 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     if (!this.serving) return urgent;
     const writes = this.refusingWrites ? Infinity : serving.role.nextExpiry();
     const snapshots = isSuspended ? Infinity : serving.role.snapshots.deadline();
-    return Math.min(urgent, writes, snapshots, this.#port.deadline());
+    const passwords = isSuspended ? Infinity : this.#passwords.deadline();
+    return Math.min(urgent, writes, snapshots, passwords, this.#port.deadline());
   }
 
   // Restore
@@ -308,6 +320,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     const { log, logAndSync, role } = this.#serving!;
     if (hasResumed) {
       logAndSync.onResumed(cx);
+      this.passwords.file.rewrite(cx);
       if (role.snapshots.wasDropped) role.snapshots.take(cx);
       this.#onWritable(cx);
     } else {
@@ -324,13 +337,15 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   // Recovery
 
   #onRecovered(cx: Context, result: Recovered | StorageError): void {
-    this.#isRecovering = false;
     if (result instanceof StorageError) return cx.halt(EXIT_DATA_DIRECTORY, startFailure(result));
     if (result.lastZxid < 0) return cx.halt(EXIT_DATA_DIRECTORY, NO_DATABASE);
     this.#parts.stats.recovered(result.txnsReplayed, result.snapshotLoadTime);
     this.#files.onRecovered(result.skipped);
-    this.#serve(cx, result);
-    this.#stopWhenIdle(cx);
+    this.#passwords.choose(cx, result.sessions.size > 0, (then) => {
+      this.#isRecovering = false;
+      this.#serve(then, result);
+      this.#stopWhenIdle(then);
+    });
   }
 
   #serve(cx: Context, { tree, sessions: recovered }: Image): void {

@@ -1,9 +1,13 @@
 /**
- * A session's password is derived from its id, so any server can check it without storing it. It is 16 bytes from
- * java.util.Random, which a mixed ensemble must reproduce exactly (Java: ZooKeeperServer.generatePasswd). It guards
- * against mistakes and is not a secret.
+ * A session's password follows from its id, so any server can check it without storing it.
+ *
+ * - The public password is Apache's: 16 bytes from java.util.Random, which a mixed ensemble must reproduce exactly (Java:
+ *   ZooKeeperServer.generatePasswd). Any client can compute it.
+ * - The secret password is an HMAC of the id. password-state.ts decides which kind is in use.
  */
-import { SESSION_NONE } from "../base/ids.ts";
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { hexToBytes } from "@noble/hashes/utils.js";
 import type { SessionId } from "../base/ids.ts";
 
 const PASSWORD_BYTES = 16;
@@ -16,7 +20,7 @@ const MULTIPLIER = 0x5deece66dn;
 const INCREMENT = 0xb;
 const TWO_24 = 0x1000000;
 
-export function sessionPassword(session: SessionId): Uint8Array {
+export function publicPassword(session: SessionId): Uint8Array {
   const seed = BigInt.asUintN(48, session ^ SECRET ^ MULTIPLIER);
   let high = Number(seed >> 24n);
   let low = Number(seed & 0xffffffn);
@@ -34,11 +38,24 @@ export function sessionPassword(session: SessionId): Uint8Array {
   return password;
 }
 
-/** Whether `password` is that of `session`. Always false for session 0. */
-export function passwordMatches(session: SessionId, password: Uint8Array | null): boolean {
-  if (session === SESSION_NONE || password === null || password.length !== PASSWORD_BYTES) return false;
-  const expected = sessionPassword(session);
+/** The secret passwords of `key`, which is in hexadecimal: the first half of HMAC-SHA256 over the id's eight bytes. */
+export function secretPasswords(key: string): (session: SessionId) => Uint8Array {
+  const keyed = hmac.create(sha256, hexToBytes(key));
+  const scratch = keyed.clone();
+  const id = new Uint8Array(8);
+  const view = new DataView(id.buffer);
+  const digest = new Uint8Array(keyed.outputLen);
+  return (session) => {
+    view.setBigInt64(0, session);
+    keyed._cloneInto(scratch).update(id).digestInto(digest);
+    return digest.slice(0, PASSWORD_BYTES);
+  };
+}
+
+/** Its time does not depend on where the two differ. */
+export function isSamePassword(expected: Uint8Array, given: Uint8Array | null): boolean {
+  if (given?.length !== expected.length) return false;
   let difference = 0;
-  for (let i = 0; i < PASSWORD_BYTES; i++) difference |= expected[i]! ^ password[i]!;
+  for (let i = 0; i < expected.length; i++) difference |= expected[i]! ^ given[i]!;
   return difference === 0;
 }

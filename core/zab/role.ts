@@ -23,6 +23,7 @@ import type { TxnLog } from "../storage/log/txn-log.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { Prng } from "../base/prng.ts";
 import type { CommittedLog } from "./committed-log.ts";
+import type { SessionPasswords } from "./passwords.ts";
 import type { Restore } from "./restore.ts";
 import type { Audit } from "../verify.ts";
 import type { Contacts } from "../quorum/contacts.ts";
@@ -68,6 +69,7 @@ export interface RoleHost {
   readonly epochs: Epochs;
   /** The random ids of the leaders that wrote this server's history, which tell two histories apart. */
   readonly lineage: Lineage;
+  readonly passwords: SessionPasswords;
   readonly disk: DiskRunner;
   readonly repair: RoleRepair;
   readonly restore: Restore;

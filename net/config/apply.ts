@@ -26,7 +26,8 @@ const IF_FALSE = new Map([
   ],
 ]);
 /** A fallback for an invalid value of these keys could be weaker than what was meant. */
-const SECURITY = /^(ssl\.|authProvider\.|security\.|admin\.serverAddress|DigestAuthenticationProvider\.digestAlg)/;
+const SECURITY =
+  /^(secretSessionPasswords$|ssl\.|authProvider\.|security\.|admin\.serverAddress|DigestAuthenticationProvider\.digestAlg)/;
 const PATH_KEY = /(Dir|\.dir|File|\.location|Path|\.config)$/;
 const GUESS_LENGTH_MAX = 80;
 

@@ -78,6 +78,13 @@ const SESSIONS: readonly KeyRow[] = [
   row("maxSessionTimeout", milliseconds(40_000, -1), "20 x tickTime", "longest session timeout", (d, v) => {
     d.maxSessionTimeout = v;
   }),
+  row(
+    "secretSessionPasswords",
+    flag,
+    true,
+    "false on any member = a session's password follows from its id, as a downgrade needs it (not in Apache)",
+    (d, v) => (d.server.secretSessionPasswords = v),
+  ),
   server(
     "maxClientCnxns",
     "maxClientCnxns",

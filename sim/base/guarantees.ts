@@ -173,7 +173,7 @@ export const GUARANTEES: readonly Guarantee[] = [
     name: "Sessions and ephemeral nodes",
     promise:
       "A session, unless it is local, expires when the current leader has not heard of it for its timeout, and not before. Its ephemeral nodes end with it.",
-    invariants: ["E1", "E2", "E3", "S1"],
+    invariants: ["E1", "E2", "E3", "E4", "S1"],
     limits: [
       {
         id: "unheard-session",

@@ -116,6 +116,10 @@ const TABLE = {
     "only moved sessions are refused",
     "A request gets SESSIONMOVED only if its session may have moved to another connection. The old connection is then closed.",
   ],
+  E4: [
+    "passwords are secret",
+    "A session's password does not follow from its id, unless a server asks for that, cannot check another, or has lost the key.",
+  ],
   S1: [
     "dead sessions are not served",
     "Soon after a session has ended, its client receives nothing more in it, unless its server is delayed or still follows a deposed leader.",

@@ -9,6 +9,7 @@ export const SERVER_NAMES: OptionNames<ServerConfig> = namesOf(DEFAULT_SERVER_CO
   multiReadMaxOps: true,
   multiReadMaxResponseBytes: true,
   forceSync: true,
+  secretSessionPasswords: true,
   keptSizeLimit: true,
   audit: true,
   sizes: true,

@@ -24,7 +24,7 @@ import { drawDenseClients } from "./draw-dense-clients.ts";
 import { drawLimits } from "./draw-limits.ts";
 import { drawSettings } from "./draw-settings.ts";
 import { withMisbehaviour } from "./draw-misbehaviour.ts";
-import { withRestores } from "./draw-features.ts";
+import { withPasswords, withRestores } from "./draw-features.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawClock } from "./draw-scenario.ts";
 import { isSurveySeed } from "./survey.ts";
@@ -133,7 +133,7 @@ function drawWith(
     ({ when, fault }) => (options.only?.includes(fault.kind) ?? true) && (!("at" in when) || when.at < base.calmAt),
   );
   return {
-    scenario: withIds(withRestores({ ...busy, faults }, prng.fork("restores")), prng),
+    scenario: withIds(withRestores(withPasswords({ ...busy, faults }), prng.fork("restores")), prng),
     pace: {
       faults: pick(prng, isSaturated ? [0, 1, 3, 6] : [2, 6, 10, 14, 20]),
       from: prng.chance(1, 6) ? 0 : WARM_UP,

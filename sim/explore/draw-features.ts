@@ -12,6 +12,7 @@ import { withPhases } from "./draw-phases.ts";
 const ODD_SUFFIXES = ["/", "/.", "/..", "\0", "\u0001", "\u007f", "\uf8ff", "/...", "/.x", "é", "木"];
 
 const RESTORES_ONE_IN = 8;
+const PASSWORDS_ONE_IN = 6;
 /** Snapshot slices that are larger than any tree of a generated run. */
 export const LARGE_SLICES = { bytes: 65_536, nodes: 1000 };
 
@@ -37,9 +38,20 @@ export function withFeatures(base: Scenario): Scenario {
     ...(prng.chance(1, 16) && { connectionTokens: 1 + prng.below(3) }),
     ...(prng.chance(1, 6) && { clients: base.clients.map((client) => withOddPaths(prng, client)) }),
   };
-  const restored = withRestores(withPhases(featured, prng, "many"), new Prng(base.seed).fork("restores"));
+  const restored = withRestores(
+    withPhases(withPasswords(featured), prng, "many"),
+    new Prng(base.seed).fork("restores"),
+  );
   const libraryPrng = new Prng(base.seed).fork("own client");
   return libraryPrng.chance(1, 4) ? withLibraryClients(restored, libraryPrng) : restored;
+}
+
+/** Each restart may change the passwords between secret and public ones, or lose the key. */
+export function withPasswords(base: Scenario): Scenario {
+  const prng = new Prng(base.seed).fork("passwords");
+  if (!prng.chance(1, PASSWORDS_ONE_IN)) return base;
+  const publicOneIn = 2 + prng.below(5);
+  return { ...base, passwords: prng.chance(1, 4) ? { publicOneIn, keyLostOneIn: 3 } : { publicOneIn } };
 }
 
 /**

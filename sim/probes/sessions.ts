@@ -3,6 +3,7 @@ import type { Zxid } from "../../core/base/zxid.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { readStat } from "../../core/protocol/data.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
+import { publicPassword } from "../../core/session/password.ts";
 import { pick } from "../base/random.ts";
 import type { ProbeContext } from "./probe.ts";
 import type { ProbeConnection } from "./connection.ts";
@@ -13,7 +14,7 @@ function expectExpired(what: string, connection: ProbeConnection): void {
   connection.expectClosed(what);
 }
 
-/** Only the right password resumes a session, and only until the session is closed. */
+/** Only the right password resumes a session, and only until the session is closed. A wrong one disturbs no connection. */
 export function resume({ connect, host, prng, config, resumesAt }: ProbeContext): void {
   const first = connect().handshake({ hasReadOnly: prng.chance(1, 2) });
   const { sessionId, passwd, timeOut } = first.session;
@@ -26,6 +27,9 @@ export function resume({ connect, host, prng, config, resumesAt }: ProbeContext)
     ? passwd!.slice(0, flipped)
     : passwd!.map((byte, i) => (i === flipped ? byte ^ 1 : byte));
   expectExpired("a wrong password", connect().handshake({ sessionId, passwd: wrong }));
+  second.ping();
+  // Invariant E4 decides whether the server may accept it.
+  connect().handshake({ sessionId, passwd: publicPassword(sessionId) });
   const moved = host.connect(pick(prng, resumesAt)).resume(first);
   expectEqual("the session after a wrong password", moved.session.sessionId, sessionId);
   moved.closeSession();

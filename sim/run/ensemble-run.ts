@@ -11,6 +11,7 @@ import { WaiverTracker } from "../checkers/waivers/tracker.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import { recoveryLimitOf, silenceLimitOf } from "../scenario/bounds.ts";
 import { withQuorumAuth } from "../scenario/features.ts";
+import { varyPasswords } from "../scenario/passwords.ts";
 import type { PhaseName, Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_PHASES } from "../scenario/scenario.ts";
 import { Admin } from "../workload/admin.ts";
@@ -134,7 +135,8 @@ export class EnsembleRun {
         ...(options.listeners ?? []),
       ],
       onExit: (host, exit) => this.operator.restart(host, exit, this.probes.provoked !== undefined),
-      boot: (config, seed, _run, host) => {
+      boot: (given, seed, _run, host) => {
+        const config = varyPasswords(scenario, given, seed, this.now, this.ensemble.host(host).disk);
         this.operator.onBoot(host, config);
         const peer = new Peer(this.crossings.watch(host, config), seed, mutants === undefined ? {} : { mutants });
         this.#peers.set(host, peer);

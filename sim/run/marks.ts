@@ -57,6 +57,11 @@ const TABLE = {
   "snapshot given up": { label: "snapshot write failed", reportedAs: ["snapshotFailed"], standalone: true },
   "broken snapshot passed over": { label: "corrupt snapshot skipped", reportedAs: ["snapshotSkipped"] },
   "removed files rewritten": { reportedAs: ["filesRewritten"], standalone: true },
+  "public passwords": { reportedAs: ["publicPasswords"], standalone: true },
+  "election for the passwords": {
+    label: "leader stepped down to change the passwords",
+    reportedAs: ["passwordsOutdated"],
+  },
   "session moved": {},
   "session expired": { reportedAs: ["sessionExpired", "localSessionExpired"], standalone: true },
   "request of a moved session refused": {},

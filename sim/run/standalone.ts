@@ -22,6 +22,7 @@ import { checkAftermath } from "./phases/aftermath.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions } from "./report.ts";
+import { varyPasswords } from "../scenario/passwords.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
 import { Admin } from "../workload/admin.ts";
@@ -135,10 +136,11 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       ...listeners,
     ],
     onExit: (host, exit) => operator.restart(host, exit, probes.provoked !== undefined),
-    boot: (config, seed) =>
-      admin.register(
-        new StandaloneServer({ ...crossings.watch(SERVER, config), ensemble: undefined }, seed, mutants && { mutants }),
-      ),
+    boot: (given, seed) => {
+      const varied = varyPasswords(scenario, given, seed, now(), server.disk);
+      const config = crossings.watch(SERVER, varied);
+      return admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants }));
+    },
   });
   const { world } = ensemble;
   waivers.watch(world.network.agenda.interference);

@@ -88,6 +88,10 @@ const SCENARIO: Keys<keyof Scenario | "failure"> = {
     "`reconfigEnabled`.",
   ],
   quorumSasl: ["Makes the servers authenticate each other with DIGEST-MD5."],
+  passwords: [
+    "At one start in `publicOneIn`, a server has `secretSessionPasswords=false`. At one in `keyLostOneIn`, it has lost its",
+    "file `sessionKey`.",
+  ],
   connectionTokens: ["Turns the connection throttle on, with this many tokens."],
   sizes: [
     "Lowers the servers' internal sizes, so that a short run reaches them: `bytes` for buffers and batches, `nodes`",

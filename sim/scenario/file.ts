@@ -151,6 +151,7 @@ const SCENARIO = {
   turn: v.exactOptional(rangeFrom(1)),
   quorumSasl: v.exactOptional(flag),
   connectionTokens: v.exactOptional(count),
+  passwords: v.exactOptional(exactly({ publicOneIn: v.exactOptional(count), keyLostOneIn: v.exactOptional(count) })),
   probes: v.exactOptional(v.array(oneOf(PROBE_NAMES))),
   strict: v.exactOptional(flag),
   failFast: v.exactOptional(flag),

@@ -133,6 +133,8 @@ export interface Scenario {
   readonly quorumSasl?: boolean;
   /** Turns the connection throttle on, with this many tokens. */
   readonly connectionTokens?: number;
+  /** At one start in so many, a server has `secretSessionPasswords=false`, or has lost its file `sessionKey`. */
+  readonly passwords?: { readonly publicOneIn?: number; readonly keyLostOneIn?: number };
   /** Scripted clients that run after the faults heal. Most of them misbehave. */
   readonly probes?: readonly ProbeName[];
   /** Enforces every invariant even under faults that Zab does not tolerate, such as a lost disk. */
@@ -154,6 +156,7 @@ export const FEATURES = [
   "turn",
   "quorumSasl",
   "connectionTokens",
+  "passwords",
 ] as const;
 
 /** Steps must be due within this time after `calmAt`, and clients get at least as long to finish. */

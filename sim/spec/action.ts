@@ -2,7 +2,7 @@
  * The form of the specification: an action is enabled if all its guards hold, and then its effect changes the state.
  * Read state.ts next, then election, discovery, synchronization, broadcast, confirmation, storage and sessions.
  */
-type Invariant = "A3" | "C3" | "D2" | "D3" | "D4" | "D5" | "D8" | "E2" | "I1" | "I2" | "I6" | "I9" | "Q1" | "Q2" | "R1" | "S1" | "W10" | "W5" | "Z1";
+type Invariant = "A3" | "C3" | "D2" | "D3" | "D4" | "D5" | "D8" | "E2" | "E4" | "I1" | "I2" | "I6" | "I9" | "Q1" | "Q2" | "R1" | "S1" | "W10" | "W5" | "Z1";
 
 export interface Guard<Args, State> {
   /** The id under which a violation is reported (docs/reference/invariants.md). */

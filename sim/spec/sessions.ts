@@ -6,6 +6,8 @@ import type { Zxid } from "./state.ts";
 export interface Session {
   /** Undefined until a server has sent it. */
   password: string | undefined;
+  /** The password that it had before, and when it was first sent another, in milliseconds. */
+  earlier?: { readonly password: string; readonly until: number };
   /** The epoch in which its createSession was committed. Infinity for a local session. */
   openedIn: number;
   /** The epoch in which its closeSession was committed. */
@@ -39,9 +41,32 @@ export interface Answering {
   readonly timeouts: readonly [least: number, most: number];
 }
 
+/** What decides which passwords a server may issue and refuse. */
+export interface Passwords {
+  /** The one that any client can derive from the session's id. */
+  readonly derived: string;
+  /** A server has asked for public passwords, or cannot check secret ones. */
+  readonly hasObstacle: boolean;
+  /** A fault may have replaced the key, or kept it from the disk. */
+  readonly isKeyLost: boolean;
+  /** In milliseconds. */
+  readonly now: number;
+}
+
 interface Handshake {
   readonly hello: Hello;
   readonly server: Answering;
+  readonly passwords: Passwords;
+}
+
+function wasIssued(password: string, session: Readonly<Session> | undefined): boolean {
+  return password === session?.password || password === session?.earlier?.password;
+}
+
+/** A client that has missed its new password for a whole timeout cannot count on the old one. */
+function isCurrent(password: string, session: Readonly<Session>, now: number): boolean {
+  const { earlier, timeout = 0 } = session;
+  return password === session.password || (password === earlier?.password && now < earlier.until + timeout);
 }
 
 export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "timeout">, Sessions> = {
@@ -56,25 +81,38 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
       ({ hello: { before }, server }) =>
         before?.status !== "closed" || (server.isLearner === true && server.epoch < (before.closedIn ?? 0))),
     expects("Z1", "a client resumes the session that it names, with its password",
-      ({ hello, session, password }) =>
-        hello.session === 0n || (session === hello.session && hello.password === (hello.before?.password ?? password))),
+      ({ hello, session, password, passwords }) =>
+        hello.session === 0n || (session === hello.session && (
+          hello.password === password || hello.password === passwords.derived || wasIssued(hello.password, hello.before) ||
+          (hello.before?.password === undefined && passwords.hasObstacle)))),
+    needs("E4", "the password does not follow from the id, unless a server needs that",
+      ({ password, passwords }) => password !== passwords.derived || passwords.hasObstacle || passwords.isKeyLost),
+    needs("E4", "a derived password resumes only a session that has had it",
+      ({ hello, password, passwords: { derived, isKeyLost } }) =>
+        hello.session === 0n || hello.password !== derived || password === derived || isKeyLost ||
+        hello.before?.password === undefined || wasIssued(derived, hello.before)),
     expects("Z1", "a new session has an id of its own",
       ({ hello, session }, sessions) => hello.session !== 0n || sessions.get(session)?.password === undefined),
     expects("Z1", "the timeout is the requested one, within the server's limits",
       ({ hello, server, timeout }) =>
         timeout === Math.min(Math.max(hello.timeout, server.timeouts[0]), server.timeouts[1])),
   ],
-  effect: ({ session, password }, sessions) =>
-    void sessions.set(session, { openedIn: Infinity, status: "open", ...sessions.get(session), password }),
+  effect({ session, password, passwords }, sessions) {
+    const before = sessions.get(session);
+    const old = before?.password ?? password;
+    const earlier = old !== password && { earlier: { password: old, until: passwords.now } };
+    sessions.set(session, { openedIn: Infinity, status: "open", ...before, password, ...earlier });
+  },
 };
 
 /** The answer "session expired". A local session is known only to its own server (limit: local-session). */
 export const refuse: Action<Handshake, Sessions> = {
   name: "RefuseSession",
   guards: [
-    needs("E2", "the session has ended or is local, or the password is wrong",
-      ({ hello: { session, password, before } }, sessions) =>
-        before?.password !== password || before.openedIn === Infinity || sessions.get(session)?.status !== "open"),
+    needs("E2", "the session has ended or is local, or the password is wrong or its key is lost",
+      ({ hello: { session, password, before }, passwords: { now, isKeyLost } }, sessions) =>
+        before === undefined || !isCurrent(password, before, now) || isKeyLost ||
+        before.openedIn === Infinity || sessions.get(session)?.status !== "open"),
   ],
 };
 

@@ -13,10 +13,12 @@ import {
   readRequestHead,
   readRevalidate,
   readRevalidateReply,
+  readTextData,
   readTouches,
 } from "../../core/protocol/quorum-packets.ts";
 import type { Txn } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
+import { parseState } from "../../core/session/password-state.ts";
 import { formatSession, formatZxid } from "../base/names.ts";
 
 export interface PacketLine {
@@ -60,6 +62,10 @@ function detailsOf(type: number, zxid: Zxid, data: Uint8Array | null): string | 
       const reply = data?.length === 9 ? readRevalidateReply(data) : undefined;
       if (reply !== undefined) return `session ${formatSession(reply.session)} is ${reply.valid ? "valid" : "gone"}`;
       return `session ${formatSession(readRevalidate(data)?.id ?? 0n)}?`;
+    }
+    case PacketType.passwords: {
+      const state = parseState(readTextData(data));
+      return state === undefined ? "that cannot be read" : state.isSecret ? "secret" : "public";
     }
     case PacketType.sync:
     case PacketType.upToDate:

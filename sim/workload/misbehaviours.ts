@@ -14,7 +14,7 @@ import type { ConnectRequest } from "../../core/protocol/headers.ts";
 import { writeAuthPacket, writeConnectRequest, writeRequestHeader } from "../../core/protocol/headers.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { writeSetWatchesRequest } from "../../core/protocol/requests.ts";
-import { sessionPassword } from "../../core/session/password.ts";
+import { publicPassword } from "../../core/session/password.ts";
 import { typeOf, writeBody } from "./encode.ts";
 import type { MisbehaviourName, Request } from "./steps.ts";
 
@@ -165,7 +165,7 @@ export const MISBEHAVIOURS: Readonly<Record<MisbehaviourName, Misbehaviour>> = {
     packets: ({ variant, sessionTimeout }) => [
       handshake(sessionTimeout, {
         sessionId: UNKNOWN_SESSION,
-        ...(variant % 3 > 0 && { passwd: sessionPassword(UNKNOWN_SESSION) }),
+        ...(variant % 3 > 0 && { passwd: publicPassword(UNKNOWN_SESSION) }),
       }),
     ],
   },

@@ -28,6 +28,7 @@ import type { PortServer, ServerMode, WordAnswer } from "../../core/server/clien
 import { ClientPort } from "../../core/server/clients/port.ts";
 import { answerWord } from "../../core/server/monitoring/four-letter-words.ts";
 import type { WordSource } from "../../core/server/monitoring/four-letter-words.ts";
+import { isSamePassword, publicPassword } from "../../core/session/password.ts";
 import { SessionTracker } from "../../core/session/tracker.ts";
 import { DataTree } from "../../core/tree/data-tree.ts";
 import { WatchTable } from "../../core/watch/watch-table.ts";
@@ -127,6 +128,12 @@ export class ScriptedServer implements Actor, PortServer {
   confirmedAt(now: Millis): Millis {
     return now;
   }
+
+  readonly passwords = {
+    onServing() {},
+    of: publicPassword,
+    matches: (session: SessionId, password: Uint8Array | null) => isSamePassword(publicPassword(session), password),
+  };
 
   constructor({ mode, config = {}, ensemble = {}, leader }: ScriptedOptions) {
     this.mode = mode;

@@ -25,6 +25,7 @@ import { plantedNotifications } from "../../planted/server-clients.ts";
 import type { Id } from "../../protocol/data.ts";
 import { wordOf } from "../../protocol/words.ts";
 import type { Word } from "../../protocol/words.ts";
+import type { SessionPasswords } from "../../zab/passwords.ts";
 import { ClientAuth } from "./auth.ts";
 import type { ConnectionControl } from "./connection.ts";
 import { ClientLink, Hold } from "./connection.ts";
@@ -51,6 +52,7 @@ export interface PortServer {
   readonly mode: ServerMode;
   /** Recovery has finished and no stop was requested. */
   readonly serving: boolean;
+  readonly passwords: Pick<SessionPasswords, "onServing" | "of" | "matches">;
   /** Submits a write to the pipeline. `body` is valid during the call only. */
   submitWrite(cx: Context, request: Request, body: Reader): void;
   submitCreateSession(cx: Context, request: Request, timeout: Millis): void;

@@ -23,7 +23,6 @@ import { OpCode } from "../../protocol/op-codes.ts";
 import type { Admission } from "../../session/connection-throttle.ts";
 import { ConnectionThrottle } from "../../session/connection-throttle.ts";
 import { makesEphemeral } from "../../session/local-sessions.ts";
-import { passwordMatches, sessionPassword } from "../../session/password.ts";
 import type { Session } from "../../session/tracker.ts";
 import type { ClientLink, ConnectionControl } from "./connection.ts";
 import { Hold } from "./connection.ts";
@@ -70,6 +69,7 @@ export class ClientSessions {
 
   serve(cx: Context, state: ServerState): void {
     this.#state = state;
+    this.#server.passwords.onServing(state.sessions);
     this.#planted = plantedResume(state, this.#readOnly);
     this.#throttle = new ConnectionThrottle(this.#config.connectionThrottle, this.#prng, cx.now);
   }
@@ -161,14 +161,26 @@ export class ClientSessions {
     link.packetsSent++;
   }
 
-  /** Apache closes the session's present connection before it looks at the password. */
+  /** Unlike in Apache, a wrong password leaves the session's present connection open. */
   #resume(cx: Context, link: ClientLink, request: ConnectRequest): void {
     const id = request.sessionId;
     this.#stats.count("connection_revalidate_count");
+    if (!this.#server.passwords.matches(id, request.passwd)) return this.#refusePassword(cx, link, id);
     const present = this.#bySession.get(id);
     if (present !== undefined) this.#connections.close(cx, present);
-    if (!passwordMatches(id, request.passwd)) return this.#refuse(cx, link);
     this.#revalidate(cx, link, id);
+  }
+
+  /**
+   * A later leader may have issued the password. So the refusal waits until a quorum has confirmed this server's leader, as
+   * it does for a session that the leader does not know.
+   */
+  #refusePassword(cx: Context, link: ClientLink, id: SessionId): void {
+    if (this.#state!.sessions.local.get(id) !== undefined) return this.#refuse(cx, link);
+    if (this.#readOnly) return this.#connections.close(cx, link);
+    link.phase = "connecting";
+    link.holds |= Hold.connecting;
+    this.#server.revalidate(cx, SESSION_NONE, link.timeout, (then) => this.#onRevalidated(then, link, false));
   }
 
   /** Finds out whether the session is alive. This server decides that for a local session, and the leader otherwise. */
@@ -223,7 +235,7 @@ export class ClientSessions {
   #accept(cx: Context, link: ClientLink): void {
     link.phase = "open";
     this.#connections.touch(cx, link);
-    this.#respond(cx, link, link.timeout, link.session, sessionPassword(link.session));
+    this.#respond(cx, link, link.timeout, link.session, this.#server.passwords.of(link.session));
   }
 
   /** An expired session, an unknown one and a wrong password all get the same answer. */
@@ -312,7 +324,10 @@ export class ClientSessions {
     for (const link of links) {
       if (link.phase !== "open" && link.phase !== "connecting") continue;
       const { session, tracked } = link;
-      audit.holds(this.#bySession.get(session) === link, "a connection is that of its session");
+      audit.holds(
+        session === SESSION_NONE || this.#bySession.get(session) === link,
+        "a connection is that of its session",
+      );
       if (link.phase === "open")
         audit.holds(
           tracked === (sessions?.get(session) ?? sessions?.local.get(session)),

@@ -42,13 +42,13 @@ export function isReadOnly({ mode, refusesWrites }: ServerStatus): boolean {
 }
 
 /** The answer to `srvr why`. */
-function troubleOf({ waiting, refused, acceptedLoss, config }: WordSource): string {
+function troubleOf({ waiting, refused, acceptedLoss, passwords = [], config }: WordSource): string {
   const lines =
     waiting === undefined ? [] : [`Waiting: ${waiting.reason}`, `Command: ${waiting.command}`, `Name: ${waiting.name}`];
   for (const problem of config.description.unboundPorts?.() ?? []) lines.push(`Warning: ${problem}`);
   if (refused !== undefined) lines.push(`Warning: ${refused}`);
   if (acceptedLoss !== undefined) lines.push(`Note: ${describeAcceptedLoss(acceptedLoss)}`);
-  return lines.map((line) => `${printable(line)}\n`).join("");
+  return [...lines, ...passwords].map((line) => `${printable(line)}\n`).join("");
 }
 
 /**

@@ -33,6 +33,8 @@ export interface ServerFacts {
   readonly refused?: string | undefined;
   /** @internal The last loss of data that the ensemble has accepted. */
   readonly acceptedLoss?: LossRecord | undefined;
+  /** @internal The lines of `vivarium status` about the session passwords. */
+  readonly passwords?: readonly string[];
   /** Another process has changed files that a restart needs, and they are not repaired yet. */
   readonly lacksFiles?: boolean;
   /** @internal A single server answers reads only, because of its storage. Its mode stays `standalone`. */

@@ -155,6 +155,7 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
     if (life.active?.kind === "serving") {
       const { joined } = life.rejoin;
       joined.retry(cx);
+      this.#host.passwords.file.retry(cx);
       if (joined.hasHeardNews && life.active.role.kind === "leading") joined.hasNews = true;
       joined.hasHeardNews = false;
       if (joined.hasNews) {

@@ -101,6 +101,7 @@ export class PeerLifecycle {
       giveUpIfEmptied: (io, recheck) => giveUpIfEmptied(io, parts, this, recheck),
       onChecked: (cx, hasResumed) => {
         if (hasResumed) this.backoff.reset();
+        if (hasResumed) parts.passwords.file.rewrite(cx);
         if (hasResumed) this.role?.onLogResumed(cx);
         if (this.phase.kind === "settling") this.#settle(cx, this.phase);
       },
@@ -154,7 +155,8 @@ export class PeerLifecycle {
   }
 
   *#load(io: DiskIo): DiskJob<Recovered> {
-    const { config, epochs, lineage, repair, view } = this.#parts;
+    const { config, epochs, lineage, passwords, repair, view } = this.#parts;
+    yield* passwords.load(io);
     yield* resolveLeftoverRestore(io, config);
     function* recovery(): DiskJob<Recovered> {
       const result = yield* repair.recover(io, view);

@@ -19,7 +19,9 @@ import type { InFlight, Request } from "../../pipeline/request.ts";
 import { plantedEvents } from "../../planted/server-events.ts";
 import type { Word } from "../../protocol/words.ts";
 import type { QuorumView } from "../../quorum/view.ts";
+import { reportPasswords } from "../../session/password-messages.ts";
 import type { Epochs } from "../../storage/member/epochs.ts";
+import type { SessionPasswords } from "../../zab/passwords.ts";
 import type { RestoreRequest } from "../../zab/restore.ts";
 import type { Role } from "../../zab/role.ts";
 import type { ClientLink } from "../clients/connection.ts";
@@ -167,6 +169,9 @@ export class Peer implements Actor, PortServer {
   get serving(): boolean {
     return this.#life.active?.kind === "serving" || this.#life.phase.kind === "read-only";
   }
+  get passwords(): SessionPasswords {
+    return this.#parts.passwords;
+  }
   get refusingWrites(): boolean {
     return false;
   }
@@ -216,6 +221,7 @@ export class Peer implements Actor, PortServer {
       waiting: withRestore(waiting, files.restored, this.config.description),
       refused: isServing ? describeRefusals(contacts.refusals.filter(({ kind }) => kind !== "protocol")) : undefined,
       acceptedLoss: this.#parts.lineage.loss,
+      passwords: isServing ? reportPasswords(this.passwords.state!, active!.role.describe().leader) : [],
       lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,
       servingSince: active?.kind === "serving" ? active.since : undefined,

@@ -17,6 +17,7 @@ import type { Recovered } from "../../storage/startup/recovery.ts";
 import type { TxnLog } from "../../storage/log/txn-log.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { CommittedLog } from "../../zab/committed-log.ts";
+import type { SessionPasswords } from "../../zab/passwords.ts";
 import type { Restore } from "../../zab/restore.ts";
 import type { Proposal, RoleHost } from "../../zab/role.ts";
 import type { Membership } from "../membership.ts";
@@ -33,6 +34,7 @@ export class PeerRoleHost implements RoleHost {
   readonly myId: number;
   readonly epochs: Epochs;
   readonly lineage: Lineage;
+  readonly passwords: SessionPasswords;
   readonly disk: DiskRunner;
   readonly repair: Repair;
   readonly restore: Restore;
@@ -48,6 +50,7 @@ export class PeerRoleHost implements RoleHost {
     this.myId = parts.myId;
     this.epochs = parts.epochs;
     this.lineage = parts.lineage;
+    this.passwords = parts.passwords;
     this.disk = parts.disk;
     this.repair = parts.repair;
     this.restore = parts.restore;

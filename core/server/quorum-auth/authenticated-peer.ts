@@ -267,6 +267,7 @@ export class AuthenticatedPeer implements Actor {
       },
       facts: cx.facts,
       pool: cx.pool,
+      randomBytes: cx.randomBytes,
       connect: (remote) => {
         const conn = cx.connect(remote);
         if (this.#auth.initiate !== undefined)

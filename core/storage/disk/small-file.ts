@@ -6,7 +6,8 @@ import type { Context, DiskOp, DiskOutcome, FileName } from "../../actor.ts";
 import { decodeUtf8, encodeUtf8 } from "../../jute/utf8.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
-import { SNAPSHOT_DIRECTORY, temporaryNameOf } from "./files.ts";
+import { temporaryNameOf } from "./files.ts";
+import { directoryOf } from "./kept-files.ts";
 
 const BYTES_MAX = 256;
 
@@ -24,10 +25,10 @@ export function* replaceFile(
   yield* io.must(io.cx.rename(temporary, file));
 }
 
-/** Durably replaces a file of the snapshot directory. */
+/** Durably replaces a file. */
 export function* writeSmallFile(io: DiskIo, file: FileName, text: string): DiskJob {
   yield* replaceFile(io, file, encodeUtf8(text));
-  yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+  yield* io.must(io.cx.syncDirectory(directoryOf(file)));
 }
 
 /** Keeps a small file equal to `text()` in the background, with one write at a time. */

@@ -42,11 +42,20 @@ import { verifyRunning } from "../../storage/disk/disk-runner.ts";
  * - `discovering`: waits for a quorum's FOLLOWERINFO;
  * - `accepting`: writes the new acceptedEpoch;
  * - `promising`: waits for a quorum's ACKEPOCH;
+ * - `keying`: writes the state of the session passwords, if that has changed;
  * - `restoring`: writes a restored tree, as the history of this epoch;
  * - `synchronizing`: waits for a quorum's ACK of NEWLEADER;
  * - `established`; `ended`.
  */
-type Phase = "discovering" | "accepting" | "promising" | "restoring" | "synchronizing" | "established" | "ended";
+type Phase =
+  | "discovering"
+  | "accepting"
+  | "promising"
+  | "keying"
+  | "restoring"
+  | "synchronizing"
+  | "established"
+  | "ended";
 
 export interface EarlyConnection {
   readonly conn: ConnId;
@@ -216,6 +225,9 @@ export class Leader implements Role, LearnerEvents {
     if (this.#phase === "ended") return;
     // Resumed connections may submit more writes, so they go before the packets are sent.
     while (this.#broadcast?.takeReleased() || this.#broadcast?.barriers.confirm(cx)) this.#host.released(cx);
+    // Every client reconnects after the election, and is then issued the other kind of password.
+    if (this.#phase === "established" && this.#host.passwords.isOutdated && !this.#host.view.pending && !this.isEnding)
+      this.#end("the session passwords change between public and secret ones", "passwordsOutdated");
     this.#learners.flush(cx);
 
     const ending = this.#ending ?? this.#broadcast?.ending;
@@ -308,7 +320,7 @@ export class Leader implements Role, LearnerEvents {
     // Synchronizing a learner that is ahead could remove committed txns from it.
     if (this.#discovery.promise(link.id, currentEpoch, link.lastZxid) === "newer") return "it is ahead of this leader";
     if (this.#phase === "promising") this.#considerPromises(cx);
-    else if (this.#phase !== "restoring") this.#learners.catchUp(cx, link);
+    else if (this.#phase !== "keying" && this.#phase !== "restoring") this.#learners.catchUp(cx, link);
     return undefined;
   }
 
@@ -317,8 +329,14 @@ export class Leader implements Role, LearnerEvents {
     if (this.#discovery.isTaken) this.#end(`epoch ${this.#epoch} was promised to another leader as well`);
     // Until a quorum has promised, an earlier leader may still commit, so no history may be changed.
     if (!this.#discovery.isPromised) return;
+    this.#beginPhase(cx, "keying");
+    this.#learners.passwords.choose(cx, this.#epoch, (then) => {
+      if (this.#phase === "keying" && !this.isEnding) this.#restoreIfDue(then);
+    });
+  }
 
-    // A backup that waits to be restored replaces the history here, before any learner is synchronized.
+  /** A backup that waits to be restored replaces the history here, before any learner is synchronized. */
+  #restoreIfDue(cx: Context): void {
     const zxid = packZxid(this.#epoch, 1);
     const image = this.#host.restore.take(cx, zxid, this.#host.state.tree);
     if (image === undefined) return this.#synchronize(cx);
@@ -335,10 +353,11 @@ export class Leader implements Role, LearnerEvents {
 
   #synchronize(cx: Context): void {
     const { view, epochs } = this.#host;
-    invariant(this.#phase === "promising" || this.#phase === "restoring", "a leader ends discovery once");
+    invariant(this.#phase === "keying" || this.#phase === "restoring", "a leader ends discovery once");
     invariant(this.#discovery.isPromised, "synchronization begins after a quorum has promised");
     invariant(epochs.accepted >= this.#epoch, "a leader synchronizes in an epoch that it has accepted");
     this.#beginPhase(cx, "synchronizing");
+    this.#learners.passwords.begin(cx);
     this.#versionInitialConfig(cx);
     this.#newLeaderAcks = view.ackSet();
     const firstWrite = this.#beginSpan(cx);
@@ -500,9 +519,10 @@ export class Leader implements Role, LearnerEvents {
     // Ended sessions are kept for twice syncLimit: a learner's late requests arrive within syncLimit, or it is dropped.
     if (ensemble.localSessionsEnabled && this.#pings % (4 * ensemble.syncLimit) === 0) state.sessions.ended.turn();
     if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end(QUORUM_LOST, "quorumLost");
+    else this.#learners.passwords.onTick(cx, this.#confirmedAt);
   }
 
-  #beginPhase(cx: Context, phase: "promising" | "restoring" | "synchronizing"): void {
+  #beginPhase(cx: Context, phase: "promising" | "keying" | "restoring" | "synchronizing"): void {
     this.#phase = phase;
     this.#phaseEnds = cx.now + this.#ticks(this.#host.ensemble.initLimit);
   }
@@ -573,6 +593,7 @@ export class Leader implements Role, LearnerEvents {
 const WAITED_FOR: Readonly<Partial<Record<Phase, string>>> = {
   discovering: "no quorum agreed on an epoch within initLimit",
   accepting: "the new epoch was not written to disk in time",
+  keying: "the file sessionKey was not written in time",
   restoring: "the restored tree was not written to disk in time",
   promising: "no quorum acknowledged the new epoch within initLimit",
   synchronizing: "no quorum acknowledged this leader's history in time",

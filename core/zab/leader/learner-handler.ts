@@ -21,9 +21,11 @@ import {
   packetName,
   readIntData,
   readLearnerInfo,
+  readOfferedPasswords,
   writeLeaderInfo,
   writePacket,
 } from "../../protocol/quorum-packets.ts";
+import { parseState } from "../../session/password-state.ts";
 import { CatchUp } from "./catch-up.ts";
 import type { QuorumConfig } from "../../quorum/config.ts";
 import type { Broadcast } from "./broadcast.ts";
@@ -32,6 +34,7 @@ import { LearnerLink } from "./learner-link.ts";
 import type { LinkState } from "./learner-link.ts";
 import { LearnerRequests } from "./learner-requests.ts";
 import { LearnerTable } from "./learner-table.ts";
+import { PasswordSharing } from "./password-sharing.ts";
 import type { LearnerDescription, RoleHost } from "../role.ts";
 import { invariant } from "../../invariant.ts";
 import { isTlsRecord, USES_TLS } from "../../quorum/contacts.ts";
@@ -57,6 +60,7 @@ export interface LearnerEvents {
 
 export class Learners {
   readonly table: LearnerTable;
+  readonly passwords: PasswordSharing;
   readonly #host: RoleHost;
   readonly #leader: LearnerEvents;
   readonly #plantedLateTxns: LateTxns | undefined;
@@ -70,6 +74,7 @@ export class Learners {
     this.#leader = leader;
     this.#plantedLateTxns = plantedLateTxns(host);
     this.table = new LearnerTable(host.ensemble.learnerQueueBytes, host.state.limits);
+    this.passwords = new PasswordSharing(host, this.table);
   }
 
   // Steps that the leader triggers
@@ -86,7 +91,7 @@ export class Learners {
     invariant(this.#epoch > 0, "LEADERINFO has a durable epoch");
     link.state = "invited";
     const w = this.table.packet();
-    writeLeaderInfo(w, packZxid(this.#epoch, 0), link.takesExtensions);
+    writeLeaderInfo(w, packZxid(this.#epoch, 0), link.takesExtensions, link.passwords !== undefined);
     this.table.send(cx, link, w);
   }
 
@@ -311,6 +316,7 @@ export class Learners {
     const sent = link.catchUp!.sent;
     link.catchUp = undefined;
     const w = new Writer(1024);
+    this.passwords.write(w, link);
     writePacket(w, PacketType.newLeader, packZxid(this.#epoch, 0), encodeUtf8(this.#configToSend.text()));
     this.#plantedLateTxns?.(w, sent);
     const outstanding = link.observer ? 0 : (this.#broadcast?.outstanding ?? 0);
@@ -408,8 +414,10 @@ export class Learners {
     link.isVivarium = info.isVivarium;
     link.takesExtensions = info.takesExtensions === true;
     link.takesLineage = info.takesLineage === true;
+    link.passwords = info.passwords;
     link.owner = { learner: info.serverId };
     link.state = "announced";
+    this.passwords.onAnnounced(cx, link);
     this.#leader.onAnnounced(cx, link, accepted);
     return undefined;
   }
@@ -420,6 +428,8 @@ export class Learners {
     if (currentEpoch === undefined) return invalid(cx, "message", "its ACKEPOCH has no epoch");
     link.lastZxid = link.stream.zxid;
     link.isAgain = currentEpoch < 0;
+    const state = parseState(readOfferedPasswords(link.stream.data!));
+    link.offer = state && { state, currentEpoch };
     link.state = "promised";
     return this.#leader.onPromised(cx, link, currentEpoch);
   }
@@ -429,6 +439,7 @@ export class Learners {
     if (counterOf(zxid) === 0) {
       if (link.state !== "forwarding" || zxid !== packZxid(this.#epoch, 0)) return;
       link.state = "acknowledged";
+      this.passwords.onAdopted(cx, link);
       return this.#leader.onAdopted(cx, link);
     }
     // ACKs during the synchronization are for txns that are already committed.

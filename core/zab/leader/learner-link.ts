@@ -3,6 +3,8 @@ import type { Address, ConnId, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import { PacketStream } from "../../protocol/quorum-packets.ts";
+import type { LearnerInfo } from "../../protocol/quorum-packets.ts";
+import type { Offer } from "../../session/password-state.ts";
 import type { CatchUp } from "./catch-up.ts";
 
 /**
@@ -48,11 +50,15 @@ export class LearnerLink {
   takesExtensions = false;
   /** It wants the lineage: the list of random epoch ids by which it detects a diverged history. */
   takesLineage = false;
+  /** The session passwords that it asks for. Undefined if it can check only public ones. */
+  passwords: LearnerInfo["passwords"];
   owner: SessionOwner = { learner: -1 };
   /** From ACKEPOCH: its last zxid. */
   lastZxid: Zxid = ZXID_ZERO;
   /** From ACKEPOCH: it had already accepted this epoch. */
   isAgain = false;
+  /** From ACKEPOCH: its state of the session passwords. */
+  offer: Offer | undefined;
 
   catchUp: CatchUp | undefined;
   /** How far it has been sent, or must skip, the buffer of packets that all learners get (learner-table.ts). */

@@ -15,6 +15,7 @@ import {
   writeLearnerInfo,
   writePacket,
 } from "../../protocol/quorum-packets.ts";
+import { formatState } from "../../session/password-state.ts";
 import { isRemoval } from "../../storage/lost-files/assessment.ts";
 import type { RoleHost } from "../role.ts";
 import { invariant } from "../../invariant.ts";
@@ -33,6 +34,7 @@ export function introduce(out: Writer, host: RoleHost, isObserver: boolean): voi
     isVivarium: true,
     takesExtensions: true,
     takesLineage: true,
+    passwords: host.passwords.ownObstacle === undefined ? "secret" : "public",
   });
   const type = isObserver ? PacketType.observerInfo : PacketType.followerInfo;
   writePacket(out, type, packZxid(host.epochs.accepted, 0), info.bytes, 0, info.length);
@@ -44,8 +46,10 @@ function reportedZxid({ repair, state }: RoleHost): Zxid {
 }
 
 /** ACKEPOCH, for a promise that was just made. */
-export function writePromise(out: Writer, host: RoleHost): void {
-  writeAckEpoch(out, reportedZxid(host), host.repair.countsAsEmpty ? 0 : host.epochs.current);
+export function writePromise(out: Writer, host: RoleHost, leaderTakesPasswords: boolean): void {
+  const { state } = host.passwords;
+  const passwords = leaderTakesPasswords && state !== undefined ? formatState(state) : "";
+  writeAckEpoch(out, reportedZxid(host), host.repair.countsAsEmpty ? 0 : host.epochs.current, passwords);
 }
 
 export type EpochAnswer = { readonly refused: string } | "answered" | "promising";

@@ -17,6 +17,7 @@ import {
   PacketType,
   ZXID_NONE,
   leaderTakesExtensions,
+  leaderTakesPasswords,
   packetName,
   readActivate,
   readRevalidateReply,
@@ -25,6 +26,7 @@ import {
   writePingReply,
 } from "../../protocol/quorum-packets.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
+import { parseState } from "../../session/password-state.ts";
 import type { Origin } from "../../storage/member/identity.ts";
 import { originOf } from "../../storage/member/identity.ts";
 import { parseLineage } from "../../storage/member/lineage-file.ts";
@@ -88,6 +90,7 @@ export class Learner implements Role {
   /** The reason for leaving, if the role must first wait until a SNAP or TRUNC is durable. */
   #leaveOnceInstalled: string | undefined;
   #leaderTakesExtensions = false;
+  #leaderTakesPasswords = false;
   #pingAnsweredAt: Millis = 0;
   /** The progress of a SNAP that was last reported to the leader, and when. */
   #reported = { progress: 0, at: 0 };
@@ -305,10 +308,11 @@ export class Learner implements Role {
     if (packet.type !== PacketType.leaderInfo) return this.#leaveForType(cx, packet);
     const { zxid, data } = packet;
     this.#leaderTakesExtensions = leaderTakesExtensions(data);
+    this.#leaderTakesPasswords = leaderTakesPasswords(data);
     const answer = answerEpoch(cx, this.#host, this.#link.out, zxid, data, () => {
       // The role has ended during the write. No leader relies on a promise that was not sent.
       if (this.#phase !== "promising") return;
-      writePromise(this.#link.out, this.#host);
+      writePromise(this.#link.out, this.#host, this.#leaderTakesPasswords);
       this.#host.repair.needsSnapshot = false;
       this.#phase = "choosing";
     });
@@ -462,6 +466,8 @@ export class Learner implements Role {
       case PacketType.refuseLead:
       case PacketType.handOver:
         return this.#onExtension(cx, packet);
+      case PacketType.passwords:
+        return this.#onPasswords(cx, packet);
       default:
         void (type satisfies never);
         return logRefusal(cx.facts, "warn", "the leader sent a packet of an unknown type", {
@@ -477,6 +483,13 @@ export class Learner implements Role {
     if (type === PacketType.refuseLead) return this.#host.restore.onRefused(cx, readTextData(data));
     if (this.#phase === "broadcasting") return this.#host.handOver(cx, zxid);
     this.#leave(cx, "the leader has handed over");
+  }
+
+  #onPasswords(cx: Context, packet: PacketStream): void {
+    if (!this.#leaderTakesPasswords) return this.#leaveForType(cx, packet);
+    const state = parseState(readTextData(packet.data));
+    if (state === undefined) return this.#reject(cx, "the leader's state of the session passwords is malformed");
+    this.#host.passwords.follow(cx, state);
   }
 
   #onActivation(cx: Context, packet: PacketStream): void {
@@ -524,6 +537,9 @@ export class Learner implements Role {
     this.#link.silenceMax = factor * this.#host.ensemble.syncLimit * this.#host.config.tickTime;
     this.#phase = "adopting";
     this.#log.adopt(cx);
+    const { passwords, view, myId } = this.#host;
+    const others = view.members().filter((id) => id !== myId);
+    if (!this.#leaderTakesPasswords) passwords.followWithoutKey(cx, this.#epoch, this.#vote.leader, others);
     // The history goes first. After a crash in between, a server with the new epoch and the old history could win an
     // election, and truncate committed txns (ZOOKEEPER-4643).
     this.storeHistory(cx, (then) => this.storeEpoch(then, (later) => this.#onAdopted(later)));
@@ -533,7 +549,10 @@ export class Learner implements Role {
     this.#log.whenDurable(cx, then);
   }
   protected storeEpoch(cx: Context, then: (cx: Context) => void): void {
-    adoptEpoch(cx, this.#host, this.#epoch, then);
+    // The key goes first too, so that the winner of the next election has it.
+    this.#host.passwords.file.afterWrites(cx, (later) => {
+      if (this.#phase === "adopting") adoptEpoch(later, this.#host, this.#epoch, then);
+    });
   }
 
   #onAdopted(cx: Context): void {

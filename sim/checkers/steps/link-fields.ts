@@ -72,6 +72,8 @@ export class LinkFields {
         const asked = packets.readRevalidate(data)!;
         this.#revalidating.push(asked.id);
         const { contacts } = this.#sessions;
+        // Before it refuses a password, a learner asks for no session, only to have its leader confirmed.
+        if (asked.id === 0n) return undefined;
         if (contacts.explains(learner.name, asked, steps.setup.now(), this.#settings)) return undefined;
         return {
           rule: "REVALIDATE has the session and the timeout of a client's handshake",

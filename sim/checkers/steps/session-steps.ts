@@ -4,6 +4,7 @@
  * answer counts as unchecked if the server exits first, or if its disk has been full (limit: late-expiry).
  */
 import type { DiskOutcome, Millis, RoleName } from "../../../core/actor.ts";
+import type { SessionId } from "../../../core/base/ids.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import type { Reader } from "../../../core/jute/reader.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
@@ -13,6 +14,7 @@ import { EventType, Xids } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { SetWatchesRequest } from "../../../core/protocol/requests.ts";
 import { readSetWatchesRequest } from "../../../core/protocol/requests.ts";
+import { publicPassword } from "../../../core/session/password.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../../core/tree/node-table.ts";
 import { DefaultMap } from "../../base/default-map.ts";
@@ -20,7 +22,7 @@ import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { isCounterFull } from "../../model/counter-model.ts";
 import { epochOf } from "../../spec/histories.ts";
-import type { Answering, Hello, Rewatch, Session, Sessions, WatchEvent } from "../../spec/sessions.ts";
+import type { Answering, Hello, Passwords, Rewatch, Session, Sessions, WatchEvent } from "../../spec/sessions.ts";
 import { grant, refuse, rewatch } from "../../spec/sessions.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
 import type { TappedEnd } from "../../wire/tap.ts";
@@ -28,6 +30,7 @@ import { restoreNotedBy } from "../../workload/admin.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 import type { Contact } from "./contacts.ts";
 import { Contacts } from "./contacts.ts";
+import { KeyFacts } from "./key-facts.ts";
 import { PartialRequest } from "./partial-request.ts";
 import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
@@ -67,6 +70,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   readonly contacts: Contacts = new Contacts();
   /** Whether the packets between servers are still being decoded. */
   seesLinks: () => boolean = () => false;
+  readonly keys: KeyFacts = new KeyFacts();
   readonly #setup: SessionSetup;
   readonly #serving = new Map<string, Serving>();
   /** A restore brings back the sessions of its backup, so all that is known of earlier epochs is forgotten. */
@@ -87,6 +91,14 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     const isReadOnly = role === "readonly";
     if (epoch === 0 && !isReadOnly) return this.onExit(host);
     this.#serving.set(host, { epoch: isReadOnly ? 0 : epoch, isReadOnly, leads: role === "leading", until: Infinity });
+  }
+
+  onRecovered(host: string): void {
+    this.keys.hasObstacle ||= this.#setup.serverOf(host)?.config.secretSessionPasswords === false;
+  }
+
+  onSynced(host: string): void {
+    this.keys.onSynced(host);
   }
 
   onLogged(host: string, zxid: number): void {
@@ -127,6 +139,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   }
 
   onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+    this.keys.onDiskOp(host, request, outcome);
     if (outcome.kind === "failed" && outcome.error === "full" && this.#setup.isStandalone(host)) {
       this.onExit(host);
       this.#cannotLog.add(host);
@@ -254,11 +267,17 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       isLearner: !leads && !isReadOnly,
       timeouts: [minSessionTimeout, maxSessionTimeout],
     };
+    const passwords: Passwords = {
+      derived: String(publicPassword((sessionId || hello.session) as SessionId)),
+      hasObstacle: this.keys.hasObstacle,
+      isKeyLost: this.keys.isKeyLost,
+      now: this.#setup.now() / MICROS_PER_MILLI,
+    };
     if (timeOut <= 0) {
       const did = finding`told ${{ host: client }} that session ${{ session: hello.session }} has expired`;
       const take = (): void => {
         if (this.#setup.hasClosed(host, hello.session)) this.#onClosing(host, hello.session);
-        this.take(host, refuse, { hello, server }, () => [did]);
+        this.take(host, refuse, { hello, server, passwords }, () => [did]);
       };
       if (!this.#setup.isStandalone(host)) return take();
       if (this.firstViolationOf(take) === undefined) return;
@@ -277,7 +296,8 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       wrong("createSession has the timeout that the client is told");
     if (!leads && !isValidated && (hello.before?.openedIn ?? Infinity) <= epoch && this.seesLinks())
       wrong("a learner resumes a global session only after its leader has called it valid");
-    this.take(host, grant, { hello, server, session: sessionId, password: String(passwd), timeout: timeOut }, () => [
+    const granted = { session: sessionId, password: String(passwd), timeout: timeOut };
+    this.take(host, grant, { hello, server, passwords, ...granted }, () => [
       finding`grants ${{ host: client }} session ${{ session: sessionId }} for ${timeOut} ms`,
       finding`the client has seen ${{ zxid: hello.lastZxidSeen }} and asks for ${hello.timeout} ms; the server has ${{ zxid: server.lastZxid }}`,
     ]);

@@ -109,7 +109,7 @@ export const MALFORMED_PACKETS: readonly Uint8Array[] = [
   [0n, 0, 1, 2 ** 30],
 ].map((rest) => jute(PacketType.ping, rest));
 
-/** Sent after VIVARIUM_MARK: the learner understands Vivarium's own packet types, and its leader's history id. */
-export const EXTENSIONS: Field = 2;
+/** Sent after VIVARIUM_MARK: the learner understands Vivarium's own packet types, and asks for public passwords. */
+export const EXTENSIONS: Field = [3, false];
 /** Appended to FOLLOWERINFO: the learner is a Vivarium server, and may be sent a TRUNC. */
 export const VIVARIUM_MARK: Field = 0x56495641;

@@ -5,7 +5,7 @@ import type { Prng } from "../../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { readStringVector } from "../../../core/protocol/data.ts";
-import { sessionPassword } from "../../../core/session/password.ts";
+import { publicPassword } from "../../../core/session/password.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
@@ -68,6 +68,8 @@ export class Testbed {
       reconfigEnabled: own.reconfigEnabled,
       snapshotCompression: own.snapshotCompression,
       extendedTypesEnabled: true,
+      // Probes that act as Apache's servers would otherwise cause an election.
+      secretSessionPasswords: false,
       tickTime: TICK,
       minSessionTimeout: 2 * TICK,
       maxSessionTimeout: 50 * TICK,
@@ -108,7 +110,7 @@ export class Testbed {
     const [sessions = ""] = this.word("dump", this.leader).split("ephemeral nodes");
     for (const id of sessions.match(/0x\w+/g) ?? []) {
       const sessionId = BigInt(id) as SessionId;
-      const client = this.connect().handshake({ sessionId, passwd: sessionPassword(sessionId) });
+      const client = this.connect().handshake({ sessionId, passwd: publicPassword(sessionId) });
       // With an xid that its client has not used, or a timeline would take this for one of that client's requests.
       if (client.session.timeOut > 0) client.sendBytes(sized(2 ** 30, OpCode.closeSession)).frame("closeSession");
     }

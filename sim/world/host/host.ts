@@ -96,6 +96,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   #listens: HostParts["listens"];
   #actor: Actor | undefined;
   #outbox: Outbox;
+  #secrets: Prng | undefined;
   #run = 0;
   readonly #pauseQueue: PauseQueue;
   /** The myid of its next runs, if overridden. */
@@ -537,6 +538,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   #newOutbox(): Outbox {
     const outbox = new CheckedOutbox(this.#facts, (conn) => this.#effects.queued(conn));
     outbox.pool = new BufferPool(POOLED_FROM);
+    outbox.randomBytes = (count) => (this.#secrets ??= this.#parts.prng.fork("secrets")).bytes(count);
     return outbox;
   }
 }

@@ -8,7 +8,7 @@ import type { ConnectResponse } from "../../../core/protocol/headers.ts";
 import type { MultiOp } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { CreateMode } from "../../../core/protocol/requests.ts";
-import { sessionPassword } from "../../../core/session/password.ts";
+import { publicPassword } from "../../../core/session/password.ts";
 import type { ConnectOptions } from "../../support/raw-client.ts";
 import { connectFrame, RawClient, requestFrame } from "../../support/raw-client.ts";
 import { ScriptedLeader, ScriptedServer } from "../../support/scripted-server.ts";
@@ -24,7 +24,7 @@ function follower(options: Partial<ScriptedOptions> = {}, leader = new ScriptedL
 /** A client whose connect request is not answered at once. */
 function comingBack(server: ScriptedServer, session: SessionId, options: ConnectOptions = {}): Peer {
   const peer = server.bench.accept();
-  peer.send(connectFrame({ sessionId: session, passwd: sessionPassword(session), timeout: 9000, ...options }));
+  peer.send(connectFrame({ sessionId: session, passwd: publicPassword(session), timeout: 9000, ...options }));
   return peer;
 }
 function welcomeOf(peer: Peer): ConnectResponse | undefined {
@@ -45,7 +45,7 @@ test("sessions: a new session on a learner has the learner's server id, and is c
   expect(server.outstanding.map(({ type }) => type)).toEqual([OpCode.createSession]);
   server.commitAll();
   const welcome = welcomeOf(peer)!;
-  expect(welcome).toMatchObject({ timeOut: 10_000, readOnly: false, passwd: sessionPassword(welcome.sessionId) });
+  expect(welcome).toMatchObject({ timeOut: 10_000, readOnly: false, passwd: publicPassword(welcome.sessionId) });
   expect(server.state.sessions.isOfThisServer(welcome.sessionId)).toBe(true);
   expect([...server.state.sessions.committed()]).toEqual([[welcome.sessionId, 10_000]]);
   expect(server.state.sessions.takeTouched()).toEqual([{ id: welcome.sessionId, timeout: 10_000 }]);
@@ -76,11 +76,13 @@ test("sessions: a session that the leader does not know is reported as expired",
   expect(server.state.sessions.get(7n as SessionId)).toBeUndefined();
 });
 
-test("sessions: a learner checks the password before it asks the leader", () => {
+test("sessions: a learner refuses a wrong password only once its leader is confirmed, and names no session to it", () => {
   const server = follower();
   const peer = comingBack(server, 7n as SessionId, { passwd: new Uint8Array(16) });
+  expect(peer.takeBytes().length).toBe(0);
+  expect(server.asked.map(({ session }) => session)).toEqual([0n]);
+  answer(server, true);
   expect(welcomeOf(peer)).toMatchObject(EXPIRED);
-  expect(server.asked).toEqual([]);
 });
 
 test("sessions: a client that disconnects before its connect response leaves no state", () => {

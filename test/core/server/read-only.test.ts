@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { sessionPassword } from "../../../core/session/password.ts";
+import { publicPassword } from "../../../core/session/password.ts";
 import { ask, RawClient } from "../../support/raw-client.ts";
 import { ScriptedServer } from "../../support/scripted-server.ts";
 import type { ScriptedOptions } from "../../support/scripted-server.ts";
@@ -23,7 +23,7 @@ test("read-only mode: only clients that allow read-only are accepted, and the co
   const writer = new RawClient(server.bench);
   expect([writer.welcome, writer.closed]).toEqual([undefined, true]);
   const reader = new RawClient(server.bench, READ_ONLY);
-  expect(reader.welcome).toMatchObject({ readOnly: true, timeOut: 10_000, passwd: sessionPassword(reader.session) });
+  expect(reader.welcome).toMatchObject({ readOnly: true, timeOut: 10_000, passwd: publicPassword(reader.session) });
 });
 
 test("read-only mode: reads and watches are served, and other requests get NOTREADONLY, in order", () => {
@@ -65,7 +65,7 @@ test("read-only mode: its sessions can be resumed on the same server, and end wh
 
 test("read-only mode: a global session is neither resumed nor reported as expired, and resumes once there is a leader", () => {
   const { server, session } = cutOff();
-  const resuming = { ...READ_ONLY, sessionId: session, passwd: sessionPassword(session) };
+  const resuming = { ...READ_ONLY, sessionId: session, passwd: publicPassword(session) };
   const client = new RawClient(server.bench, resuming);
   expect([client.welcome, client.closed]).toEqual([undefined, true]);
   server.become("leader");
@@ -76,14 +76,14 @@ test("read-only mode: with local sessions on, resuming a global session closes t
   const { server } = cutOff({ ensemble: { localSessionsEnabled: true } });
   const global = 0x0200_0000_0000_0001n as SessionId;
   server.state.sessions.add(global, 4000, 0);
-  const client = new RawClient(server.bench, { ...READ_ONLY, sessionId: global, passwd: sessionPassword(global) });
+  const client = new RawClient(server.bench, { ...READ_ONLY, sessionId: global, passwd: publicPassword(global) });
   expect([client.welcome, client.closed]).toEqual([undefined, true]);
 });
 
 test("read-only mode: resuming an unknown session closes the connection without reporting expiry", () => {
   const { server } = cutOff();
   const session = 0x0200_0000_0000_0001n as SessionId;
-  const client = new RawClient(server.bench, { ...READ_ONLY, sessionId: session, passwd: sessionPassword(session) });
+  const client = new RawClient(server.bench, { ...READ_ONLY, sessionId: session, passwd: publicPassword(session) });
   expect([client.welcome, client.closed]).toEqual([undefined, true]);
 });
 

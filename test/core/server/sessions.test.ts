@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { sessionPassword } from "../../../core/session/password.ts";
+import { publicPassword } from "../../../core/session/password.ts";
 import { connectFrame, createBody, RawClient, requestFrame } from "../../support/raw-client.ts";
 import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 import { writeSaslRequest } from "../../support/codecs.ts";
@@ -13,7 +13,7 @@ test("sessions: a new session gets an id with the server id, a password and the 
   const { bench, client } = serverWithClient({}, { timeout: 10_000 });
   expect(client.welcome).toMatchObject({ protocolVersion: 0, timeOut: 10_000, readOnly: false, hasReadOnly: true });
   expect(client.session >> 56n).toBe(1n);
-  expect(client.welcome!.passwd).toEqual(sessionPassword(client.session));
+  expect(client.welcome!.passwd).toHaveLength(16);
   expect(client.ping()).toMatchObject({ xid: -2, zxid: 1, err: 0 });
   expect(new RawClient(bench).session).toBe((client.session + 1n) as SessionId);
 });
@@ -63,20 +63,20 @@ test("resuming a session on a second connection closes the first connection", ()
   expect([first.resume().closed, second.closed]).toEqual([false, true]);
 });
 
-test("sessions: a wrong password is answered like an unknown session, and still closes the session's connection", () => {
+test("sessions: a wrong password is answered like an unknown session, and leaves the session's connection alone", () => {
   const { client: rightful } = serverWithClient();
-  for (const passwd of [new Uint8Array(16), new Uint8Array(3), null]) {
+  for (const passwd of [new Uint8Array(16), new Uint8Array(3), null, publicPassword(rightful.session)]) {
     const impostor = rightful.resume({ passwd });
     expect(impostor.welcome).toMatchObject(REFUSED);
     expect(impostor.closed).toBe(true);
   }
-  expect(rightful.closed).toBe(true);
+  expect([rightful.closed, rightful.ping().err]).toEqual([false, 0]);
   expect(rightful.resume().welcome!.timeOut).toBe(10_000);
 });
 
 test("an unknown session is refused, whatever its password", () => {
   const sessionId = 0x1234n as SessionId;
-  const client = new RawClient(new ServerBench(), { sessionId, passwd: sessionPassword(sessionId) });
+  const client = new RawClient(new ServerBench(), { sessionId, passwd: publicPassword(sessionId) });
   expect(client.welcome).toMatchObject(REFUSED);
   expect(client.closed).toBe(true);
 });

@@ -1,6 +1,7 @@
+import { createHmac } from "node:crypto";
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
-import { passwordMatches, sessionPassword } from "../../../core/session/password.ts";
+import { isSamePassword, publicPassword, secretPasswords } from "../../../core/session/password.ts";
 
 function hex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
@@ -13,7 +14,7 @@ test.each([
   [1n, "054cc74a37327db215e702e20c73f005"],
   [BigInt.asIntN(64, 0xff00000000000001n), "054cc74a37327db215e702e20c73f005"],
 ])("session %s has the password a Java server computes", (session, password) => {
-  expect(hex(sessionPassword(session as SessionId))).toBe(password);
+  expect(hex(publicPassword(session as SessionId))).toBe(password);
 });
 
 test("session passwords: Java's 48-bit random generator, computed in two halves, gives exact results", () => {
@@ -28,21 +29,32 @@ test("session passwords: Java's 48-bit random generator, computed in two halves,
   };
   for (let i = 0n; i < 500n; i++) {
     const session = BigInt.asIntN(64, i * 0x9e3779b97f4a7c15n) as SessionId;
-    expect(hex(sessionPassword(session))).toBe(naive(session));
+    expect(hex(publicPassword(session))).toBe(naive(session));
   }
 });
 
-test("only a session's own 16-byte password is accepted, and none for session 0", () => {
+test("only the same 16 bytes are the same password", () => {
   const session = 0x0100000000000000n as SessionId;
-  const password = sessionPassword(session);
-  expect(passwordMatches(session, password)).toBe(true);
-  expect(passwordMatches(session, password.subarray(0, 15))).toBe(false);
-  expect(passwordMatches(session, Uint8Array.of(...password, 0))).toBe(false);
-  expect(passwordMatches(session, null)).toBe(false);
+  const password = publicPassword(session);
+  expect(isSamePassword(password, password)).toBe(true);
+  expect(isSamePassword(password, password.subarray(0, 15))).toBe(false);
+  expect(isSamePassword(password, Uint8Array.of(...password, 0))).toBe(false);
+  expect(isSamePassword(password, null)).toBe(false);
   for (let i = 0; i < 16; i++) {
     const wrong = password.slice();
     wrong[i]! ^= 1;
-    expect(passwordMatches(session, wrong)).toBe(false);
+    expect(isSamePassword(password, wrong)).toBe(false);
   }
-  expect(passwordMatches(0n as SessionId, sessionPassword(0n as SessionId))).toBe(false);
+});
+
+test("a secret password is the first half of HMAC-SHA256 over the id, whatever was computed before", () => {
+  const key = "0123456789abcdef".repeat(4);
+  const passwordOf = secretPasswords(key);
+  const ids = [1n, 0x0100000000000000n, -1n, 1n];
+  const expected = ids.map((id) => {
+    const bytes = Buffer.alloc(8);
+    bytes.writeBigInt64BE(id);
+    return createHmac("sha256", Buffer.from(key, "hex")).update(bytes).digest("hex").slice(0, 32);
+  });
+  expect(ids.map((id) => passwordOf(id as SessionId)).map(hex)).toEqual(expected);
 });

@@ -32,6 +32,7 @@ import { markRepaired, setHistoryAside } from "../../../core/storage/rewrite/rep
 import { salvage } from "../../../core/storage/startup/salvage.ts";
 import { planTail } from "../../../core/storage/rewrite/tail-plan.ts";
 import { cutTornTail } from "../../../core/storage/log/torn-tail.ts";
+import { KeyFile } from "../../../core/storage/member/key-file.ts";
 import { TxnLog } from "../../../core/storage/log/txn-log.ts";
 import { ascii } from "../../support/bytes.ts";
 import { runJob } from "../../support/disk-jobs.ts";
@@ -167,6 +168,7 @@ const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
     ),
   ],
   reconfiguration: [plus("conf/zoo.cfg"), reconfigure],
+  "a key that a killed server has left": [plus("data/sessionKey"), job((io) => new KeyFile(new DiskRunner()).read(io))],
 };
 
 test("directory syncs: each disk job syncs between the changes of names that depend on each other", async () => {

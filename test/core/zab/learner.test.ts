@@ -18,13 +18,13 @@ import {
   upToDate,
 } from "./scripted-leader.ts";
 
-test("learner: its FOLLOWERINFO packet is the same as Java's, plus eight extra bytes", () => {
+test("learner: its FOLLOWERINFO packet is the same as Java's, plus nine extra bytes", () => {
   const bench = new LearnerBench();
   bench.begin();
   expect([bench.dialled, bench.learner.kind]).toEqual([["10.0.0.3:2888"], "following"]);
   bench.connected();
   expect(bench.heardBytes()).toBe(
-    "0000000b00000000000000000000001c00000000000000010001000000000000000000005649" + "564100000002ffffffff",
+    "0000000b00000000000000000000001d00000000000000010001000000000000000000005649" + "56410000000301ffffffff",
   );
   bench.say(leaderInfo(1));
   bench.run();

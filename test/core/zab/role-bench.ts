@@ -30,6 +30,7 @@ import type { TxnLog } from "../../../core/storage/log/txn-log.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { WatchTable } from "../../../core/watch/watch-table.ts";
 import type { CommittedLog } from "../../../core/zab/committed-log.ts";
+import { SessionPasswords } from "../../../core/zab/passwords.ts";
 import { Restore } from "../../../core/zab/restore.ts";
 import type { Proposal, Role, RoleHost } from "../../../core/zab/role.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
@@ -49,6 +50,15 @@ export interface Server {
   readonly config: Partial<ServerConfig>;
 }
 
+/** It writes no file and causes no election, although the scripted servers take no key. passwords.test.ts has the real one. */
+const NO_PASSWORDS = {
+  state: { obstacles: new Map() },
+  file: { afterWrites: (cx, then) => then(cx) },
+  lead: (cx, _facts, then) => then(cx),
+  hear: () => false,
+  followWithoutKey() {},
+} as SessionPasswords;
+
 export abstract class RoleBench extends MemoryDisk implements RoleHost {
   readonly config: ServerConfig;
   ensemble: EnsembleConfig;
@@ -60,6 +70,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   epochs!: Epochs;
   recovery = new RecoveryCell();
   lineage!: Lineage;
+  passwords = NO_PASSWORDS;
   /** Why the role took its history for another than the leader's. */
   otherHistory: string | undefined;
   state!: ServerState;
@@ -118,6 +129,13 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
       throw new Error(`this server does not start: ${String(result)}`);
     this.event((cx) => (this.database = new Database(cx, this.config, result, NO_BUGS)));
     this.newState();
+  }
+
+  /** Replaces {@link NO_PASSWORDS}, as at a start. */
+  loadPasswords(): this {
+    this.passwords = new SessionPasswords(this.config, this.disk);
+    runJob(this, (io) => this.passwords.load(io));
+    return this;
   }
 
   protected newState(): void {

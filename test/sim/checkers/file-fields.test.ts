@@ -53,6 +53,10 @@ const FILES: Record<string, Record<string, Source>> = {
     time: KEPT,
     order: ORDER,
   },
+  sessionKey: {
+    key: { reason: "Random. A session with another key's password would be refused, which E2 checks." },
+    "passwords version obstacles checksum": by("E4", "spec/sessions"),
+  },
   nextIdentity: { content: { reason: "It matters only between two histories, where H1 to H6 check the outcome." } },
   newestReplaced: { content: by("R2", "checkers/repairs") },
   nextTail: { content: KEPT },

@@ -57,6 +57,7 @@ const SOURCES: Record<string, { file: string; text: string } | string> = {
   "trunc.zxid": synchronization("TRUNC names a committed txn"),
   "snap.zxid": synchronization("SNAP has the leader's committed history"),
   "diff.data trunc.data snap.data": "The learner stores this lineage, where the rules for files apply.",
+  "passwords.data LearnerInfo.passwords": sessions("the password does not follow from the id"),
   "snapEnd.zxid": synchronization("a snapshot ends with a committed txn"),
   "snapEnd.data": "The learner compares this digest with its tree, which is compared with the model (D6).",
   "newLeader.zxid": synchronization("NEWLEADER of this epoch"),
@@ -71,7 +72,7 @@ const SOURCES: Record<string, { file: string; text: string } | string> = {
   "revalidate.data": link("REVALIDATE has the session"),
   "request.data RequestHead.session,cxid,type TxnHeader.clientId,cxid": writes("never sent"),
   "refuseLead.data": "A sentence for the operator.",
-  "request.zxid ack.data commit.data revalidate.zxid sync.zxid,data upToDate.zxid,data requestLead.zxid,data refuseLead.zxid handOver.data":
+  "request.zxid ack.data commit.data revalidate.zxid sync.zxid,data upToDate.zxid,data requestLead.zxid,data refuseLead.zxid passwords.zxid handOver.data":
     "No receiver reads it.",
 
   // Txns

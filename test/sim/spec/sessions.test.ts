@@ -39,9 +39,13 @@ function brokenGuarantee(txns: readonly Txn[], seen: number, had: number, droppe
     before,
   };
   const server = { lastZxid: had, epoch: 1, isReadOnly: false, timeouts: [1, 9] } as const;
-  if (isEnabled(refuse, { hello, server }) && before.status === "open")
+  const passwords = { derived: "public", hasObstacle: false, isKeyLost: false, now: 0 };
+  const grants = (sent: string, password: string): boolean =>
+    isEnabled(grant, { ...hello, hello: { ...hello, password: sent }, server, passwords, password });
+  if (grants("public", "secret") || grants("secret", "public")) return "a session's id does not give its password";
+  if (isEnabled(refuse, { hello, server, passwords }) && before.status === "open")
     return "a live session is not reported as expired";
-  if (!isEnabled(grant, { hello, server, ...hello })) return undefined;
+  if (!grants("secret", "secret")) return undefined;
   if (had < seen) return "reads are monotonic";
   if (before.status === "closed") return "a closed session stays closed";
   const [read, node] = [nodeAfter(txns.slice(0, seen)), nodeAfter(txns.slice(0, had))];

@@ -1,0 +1,178 @@
+/** A server's session passwords: it issues and checks them, and keeps their state (session/password-state.ts) on disk. */
+import { bytesToHex, randomBytes } from "@noble/hashes/utils.js";
+import type { Context, Millis } from "../actor.ts";
+import type { SessionId } from "../base/ids.ts";
+import { logRefusal } from "../base/invalid.ts";
+import type { ServerConfig } from "../config.ts";
+import { isSamePassword, publicPassword, secretPasswords } from "../session/password.ts";
+import { PasswordChange } from "../session/password-change.ts";
+import { describePasswords } from "../session/password-messages.ts";
+import type { Obstacle, Offer, PasswordState } from "../session/password-state.ts";
+import {
+  firstState,
+  formatState,
+  isOutdated,
+  KEY_BYTES,
+  latestState,
+  nextState,
+  parseState,
+  stateAfterDamage,
+  versioned,
+  withObstacles,
+} from "../session/password-state.ts";
+import type { SessionTracker } from "../session/tracker.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
+import { KeyFile } from "../storage/member/key-file.ts";
+
+/** What a new leader knows when a quorum has promised its epoch. */
+export interface Leadership {
+  readonly epoch: number;
+  readonly currentEpoch: number;
+  readonly offers: readonly Offer[];
+  readonly heard: readonly (readonly [id: number, obstacle: Obstacle | undefined])[];
+  /** The members that have served this history before. They count only if no server has a state. */
+  readonly earlierMembers: readonly number[];
+  readonly hasSessions: boolean;
+}
+
+export class SessionPasswords {
+  readonly file: KeyFile;
+  /** Undefined until the server has had a leader, or has read its file. */
+  state: PasswordState | undefined;
+  readonly #config: ServerConfig;
+  /** Without a state it is a new one, which only the sessions of a read-only server use. */
+  #key = "";
+  #secretOf!: (session: SessionId) => Uint8Array;
+  #wasDamaged = false;
+  #change: PasswordChange | undefined;
+  /** The epoch in which this server last chose the state. */
+  #epoch = 0;
+
+  constructor(config: ServerConfig, disk: DiskRunner) {
+    this.#config = config;
+    this.file = new KeyFile(disk);
+  }
+
+  /** What this server's configuration says. */
+  get ownObstacle(): Obstacle | undefined {
+    return this.#config.secretSessionPasswords === false ? "setting" : undefined;
+  }
+
+  *load(io: DiskIo): DiskJob {
+    const text = yield* this.file.read(io);
+    this.state = typeof text === "string" ? parseState(text) : undefined;
+    this.#useKey(this.state?.key ?? bytesToHex((io.cx.randomBytes ?? randomBytes)(KEY_BYTES)));
+    this.#wasDamaged = text !== undefined && this.state === undefined;
+    if (!this.#wasDamaged) return;
+    const failure = typeof text === "object" ? text.error : "its content is damaged";
+    logRefusal(io.cx.facts, "warn", KEY_LOST, { failure, invalid: "file" });
+  }
+
+  // Clients
+
+  /** No client is connected, and each one will be issued the present kind of password. */
+  onServing(sessions: SessionTracker): void {
+    this.#change = this.state?.isSettled === false ? new PasswordChange(sessions) : undefined;
+  }
+
+  of(session: SessionId): Uint8Array {
+    return this.state?.isSecret === false ? publicPassword(session) : this.#secretOf(session);
+  }
+
+  matches(session: SessionId, password: Uint8Array | null): boolean {
+    if (isSamePassword(this.#secretOf(session), password)) return true;
+    const takesPublic = this.state?.isSecret === false || this.#change?.concerns(session) === true;
+    return takesPublic && isSamePassword(publicPassword(session), password);
+  }
+
+  // Learners
+
+  follow(cx: Context, state: PasswordState): void {
+    this.#set(cx, state);
+  }
+
+  /** The leader has no key. It tells nothing of the `others`, and cannot tell when the clients have reconnected. */
+  followWithoutKey(cx: Context, epoch: number, leader: number, others: readonly number[]): void {
+    const state = withObstacles(firstState(this.#key, others), [[leader, "release"]]);
+    this.#set(cx, versioned(this.state ?? firstState(this.#key, []), state, epoch));
+  }
+
+  // A leader or a standalone server
+
+  /** Chooses the state of a new epoch. Calls `then` when that may be used, which may be at once. */
+  lead(cx: Context, facts: Leadership, then: (cx: Context) => void): void {
+    const { epoch, currentEpoch, offers, heard, earlierMembers, hasSessions } = facts;
+    const { serverId } = this.#config;
+    const before =
+      latestState(this.state, currentEpoch, offers) ??
+      (this.#wasDamaged ? stateAfterDamage(this.#key) : firstState(this.#key, earlierMembers));
+    const stateWith = (own: Obstacle | undefined): PasswordState =>
+      nextState(withObstacles(before, [...heard, [serverId, own]]), hasSessions);
+    const state = versioned(before, stateWith(this.ownObstacle), epoch);
+    const isKeyNew = state.isSecret && !before.isSecret && !this.#isStored(state.key);
+    this.#epoch = epoch;
+    // Until its key is durable, the state is kept from this server's clients and from a later leader.
+    this.#set(cx, isKeyNew ? versioned(before, stateWith("disk"), epoch) : state, state);
+    const chosen = this.state;
+    this.file.afterWrites(cx, (later) => {
+      if (isKeyNew && this.state === chosen) this.#set(later, this.#isStored(state.key) ? state : chosen!);
+      if (this.state !== before) this.#log(later);
+      then(later);
+    });
+  }
+
+  /** Returns whether the state has changed. */
+  hear(cx: Context, id: number, obstacle: Obstacle | undefined): boolean {
+    return this.state!.obstacles.get(id) !== obstacle && this.#revise(cx, withObstacles(this.state!, [[id, obstacle]]));
+  }
+
+  /** Whether {@link onTick} has work. */
+  get isWaiting(): boolean {
+    return this.#change !== undefined || this.state?.obstacles.get(this.#config.serverId) === "disk";
+  }
+
+  /** Returns whether the state has changed. `confirmedAt` is when a quorum was last heard. */
+  onTick(cx: Context, confirmedAt: Millis): boolean {
+    const { serverId, tickTime } = this.#config;
+    const state = this.state!;
+    if (state.obstacles.get(serverId) === "disk" && this.#isStored(state.key))
+      return this.hear(cx, serverId, undefined);
+    if (this.#change?.isOver(cx.now, confirmedAt, tickTime) !== true) return false;
+    this.#revise(cx, { ...state, isSettled: true });
+    this.#log(cx);
+    return true;
+  }
+
+  /** The clients need the other kind of password, so they all have to reconnect. */
+  get isOutdated(): boolean {
+    return isOutdated(this.state!);
+  }
+
+  #revise(cx: Context, next: PasswordState): true {
+    this.#set(cx, versioned(this.state!, next, this.#epoch));
+    return true;
+  }
+
+  #set(cx: Context, state: PasswordState, toStore: PasswordState = state): void {
+    this.state = state;
+    this.#useKey(state.key);
+    if (state.isSettled) this.#change = undefined;
+    this.file.store(cx, formatState(toStore));
+  }
+
+  #useKey(key: string): void {
+    if (key !== this.#key) this.#secretOf = secretPasswords((this.#key = key));
+  }
+
+  #isStored(key: string): boolean {
+    return parseState(this.file.stored ?? "")?.key === key;
+  }
+
+  #log(cx: Context): void {
+    const { isSecret } = this.state!;
+    if (!isSecret) cx.facts.mark?.("publicPasswords");
+    cx.facts.log(isSecret ? "info" : "warn", describePasswords(this.state!));
+  }
+}
+
+const KEY_LOST = "the file sessionKey is unusable: unless another member has the key, the present sessions expire";

@@ -1,0 +1,93 @@
+/** Session passwords beside servers that take no key: Apache's, and those of earlier releases. */
+import { expect, test } from "vitest";
+import { reportPasswords } from "../../../core/session/password-messages.ts";
+import type { PasswordState } from "../../../core/session/password-state.ts";
+import { firstState, formatState, latestState, parseState } from "../../../core/session/password-state.ts";
+import { chat, LeaderBench, TICK } from "./leader-bench.ts";
+import { LearnerBench } from "./learner-bench.ts";
+import { inDiff } from "./learner-scenes.ts";
+import { newLeader } from "./scripted-leader.ts";
+
+const OURS = { info: { passwords: "secret" } } as const;
+const CHANGE = "the session passwords change between public and secret ones";
+const leading = (options = {}) => new LeaderBench(options).loadPasswords().lead();
+const sentPasswords = (heard: string[]) => heard.filter((line) => line.startsWith("PASSWORDS")).length;
+
+test("a leader steps down before it serves a member that takes no key, and first tells the others of it", () => {
+  const bench = leading();
+  const one = bench.join(1, OURS);
+  expect([bench.serving, bench.passwords.state!.isSecret, sentPasswords(one.takeHeard())]).toEqual([true, true, 1]);
+  const old = bench.join(2);
+  expect(bench.left).toBe(CHANGE);
+  expect(parseState(new TextDecoder().decode(one.lastData!))!.obstacles).toEqual(new Map([[2, "release"]]));
+  expect(old.takeHeard()).toEqual(["LEADERINFO 1:0"]);
+});
+
+test("a leader sends no key to a member that takes none, and steps down once that member has this release", () => {
+  const bench = leading();
+  const old = bench.join(1);
+  bench.join(2, OURS);
+  expect([bench.left, sentPasswords(old.takeHeard())]).toEqual([undefined, 0]);
+  expect(reportPasswords(bench.passwords.state!)[0]).toMatch(/: server 1 runs Apache ZooKeeper or an earlier release$/);
+  old.cut();
+  const upgraded = bench.join(1, { ...OURS, until: "promised" });
+  expect(bench.left).toBeUndefined();
+  upgraded.ack(0x1_0000_0000 as never);
+  expect(bench.left).toBe(CHANGE);
+});
+
+test("a server outside the configuration keeps the passwords public until initLimit after it has gone", () => {
+  const bench = leading();
+  const removed = bench.join(9, { until: "announced" });
+  const one = bench.join(1, OURS);
+  chat(bench, 5, one);
+  removed.cut();
+  chat(bench, 9, one);
+  expect([bench.left, bench.passwords.state!.isSecret]).toEqual([undefined, false]);
+  chat(bench, 2, one);
+  bench.pass(TICK);
+  expect(bench.left).toBe(CHANGE);
+});
+
+test("a learner stores public passwords before the epoch of a leader that has no key", () => {
+  const bench = inDiff(new LearnerBench().loadPasswords(), 1);
+  bench.trace.length = 0;
+  bench.say(newLeader(1));
+  bench.run();
+  const at = (text: string) => bench.trace.findIndex((line) => line.includes(text));
+  expect(at("rename data/sessionKey.tmp")).toBeGreaterThan(-1);
+  expect(at("currentEpoch")).toBeGreaterThan(bench.trace.lastIndexOf("syncDirectory data"));
+  expect(reportPasswords(bench.passwords.state!, 3)[0]).toMatch(/session: server 3 runs Apache [^,]*$/);
+});
+
+test("a leader continues the latest state of its own epoch and key, or any state if it has none", () => {
+  const state = (key: string, version: number): PasswordState => ({ ...firstState(key.repeat(64), []), version });
+  const [own, later, unused, foreign] = [state("a", 1), state("a", 2), state("a", 3), state("b", 9)];
+  const offers = [
+    { state: unused, currentEpoch: 4 },
+    { state: later, currentEpoch: 5 },
+  ];
+  expect(latestState(own, 5, [...offers, { state: foreign, currentEpoch: 5 }])).toBe(later);
+  expect(latestState(own, 6, offers)).toBe(own);
+  expect(latestState(undefined, 6, offers)).toBe(later);
+  expect(latestState(undefined, 6, [])).toBeUndefined();
+});
+
+test("the state's text has a fixed format, and no changed or missing character goes unnoticed", () => {
+  const state = { ...firstState("ab".repeat(32), [12, 3]), version: 2 ** 32 };
+  const text = formatState(state);
+  expect(text.replace(state.key, "KEY")).toMatchInlineSnapshot(`
+    "key KEY
+    passwords public settled
+    version 4294967296
+    server 3 unheard
+    server 12 unheard
+    checksum 61a2105f
+    "
+  `);
+  expect(parseState(text)).toEqual(state);
+  for (let i = 0; i < text.length; i++) {
+    expect(parseState(text.slice(0, i))).toBeUndefined();
+    expect(parseState(text.slice(0, i) + (text[i] === "1" ? "2" : "1") + text.slice(i + 1))).toBeUndefined();
+  }
+});
