@@ -1,5 +1,6 @@
 /** The shell's commands about credentials, the ensemble's configuration, and versions (Java: org.apache.zookeeper.cli). */
 import { readFile } from "node:fs/promises";
+import { escapeLine } from "../../core/base/printable.ts";
 import { parseZxidHex } from "../../core/base/zxid.ts";
 import { decodeText } from "../../net/system/decode.ts";
 import { DONE, withStat } from "./types.ts";
@@ -100,6 +101,6 @@ export function membersOf(text: string): string[] {
 
 async function whoAmI({ zk, signal }: CommandContext): Promise<Result> {
   const identities = await zk.whoAmI({ signal });
-  const lines = identities.map(({ scheme, user }) => `${scheme}: ${user}`);
+  const lines = identities.map(({ scheme, user }) => escapeLine(`${scheme}: ${user}`));
   return { text: ["Auth scheme: User", ...lines].join("\n"), json: { identities } };
 }

@@ -3,6 +3,7 @@ import type { Acl, Stat } from "../../core/protocol/data.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import { formatSession } from "../../core/base/ids.ts";
 import type { SessionId } from "../../core/base/ids.ts";
+import { escapeLine } from "../../core/base/printable.ts";
 import { formatZxid } from "../../core/base/zxid.ts";
 import type { ZooKeeperError } from "../../core/client/errors.ts";
 import type { ClientState, WatchEvent } from "../../core/client/events.ts";
@@ -59,8 +60,9 @@ export function formatPerms(perms: number): string {
   return PERM_LETTERS.map(([bit, letter]) => ((perms & bit) === 0 ? "" : letter)).join("");
 }
 
+/** Any client chooses the ids. A line break in one could pass for another entry, so they are escaped for a pipe too. */
 export function formatAcl(acl: readonly Acl[]): string {
-  return acl.map(({ scheme, id, perms }) => `'${scheme},'${id}\n: ${formatPerms(perms)}`).join("\n");
+  return acl.map(({ scheme, id, perms }) => `${escapeLine(`'${scheme},'${id}`)}\n: ${formatPerms(perms)}`).join("\n");
 }
 
 export function aclJson(acl: readonly Acl[]): Record<string, unknown>[] {

@@ -1,4 +1,5 @@
 /** One shell session: its connection, commands, history and output. command.ts reads input. Java: ZooKeeperMain. */
+import { escapeControls } from "../../core/base/printable.ts";
 import { ZooKeeperError } from "../../core/client/errors.ts";
 import type { ClientState, WatchEvent } from "../../core/client/events.ts";
 import type { ClientOptions } from "../../core/client/options.ts";
@@ -219,7 +220,7 @@ export class Shell {
 
   #show(result: Result): void {
     const { json, print, printError } = this.#settings;
-    if (json) print(JSON.stringify(result.json));
+    if (json) print(escapeControls(JSON.stringify(result.json)));
     else {
       if (result.note !== undefined) printError(result.note);
       if (result.text !== undefined) print(result.text);

@@ -146,6 +146,24 @@ test("the shell gets and sets ACLs, and reports an invalid entry", async () => {
   ]);
 });
 
+test("getAcl and whoami escape control characters, so that a user's name cannot forge an entry", async () => {
+  const user = "a\n'world,'anyone\r\t\x1b[2K\x9b\u202e";
+  const shown = String.raw`a\u000a'world,'anyone\u000d\u0009\u001b[2K\u009b\u202e`;
+  const acl = [
+    { scheme: "world", id: "anyone", perms: 31 },
+    { scheme: "digest", id: `${user}:x=`, perms: 1 },
+  ];
+  await shell.zk!.create("/a", "", { acl });
+  await shell.zk!.addAuth("digest", `${user}:secret`);
+  expect(await told("getAcl /a")).toEqual([`'world,'anyone\n: cdrwa\n'digest,'${shown}:x=\n: r`]);
+  expect((await told("whoami"))[0]!.split("\n")).toContain(`digest: ${shown}`);
+  await shell.close();
+  shell = newShell(true);
+  await shell.connect().connected();
+  const [json = ""] = await told("getAcl /a");
+  expect([/^[ -~]+$/.test(json), JSON.parse(json).acl[1].id]).toEqual([true, `${user}:x=`]);
+});
+
 test("the shell prints a watch event once, however many commands set the watch, unless printing is off", async () => {
   await told("create /w", "get -w /w", "stat -w /w", "ls -w /w", "set /w 1", "create /w/c", "addWatch /p", "create /p");
   await told("removewatches /p", "printwatches off", "get -w /w", "set /w 2");
