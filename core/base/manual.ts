@@ -62,6 +62,7 @@ export const TOPICS = {
   quorumTls: { page: "docs/operate/security.md", section: "Turn on TLS between members" },
   expiringCertificates: { page: "docs/operate/security.md", section: "Certificates that expire" },
   monitoring: { page: "docs/operate/monitoring.md" },
+  adminPaths: { page: "docs/operate/monitoring.md", section: "Who sees paths" },
   exitCodes: { page: "docs/operate/monitoring.md", section: "Logs, signals and exit codes" },
   saveBackup: { page: "docs/operate/backup.md", section: "Save a backup" },
   restoreBackup: { page: "docs/operate/backup.md", section: "Restore a backup" },

@@ -104,7 +104,7 @@ export const MONITORING: readonly KeyRow[] = [
     "admin.allowedHosts",
     hostNames,
     "none",
-    "names of reverse proxies, accepted in Host and Origin with any port; also turns those checks on for a port that is not on loopback (not in Apache)",
+    "names of reverse proxies, accepted in Host and Origin with any port; also turns those checks on for a port that is not on loopback; a proxy on this machine must send X-Forwarded-For, or its callers see paths (not in Apache)",
     (d, v) => (d.admin.allowedHosts = v),
   ),
   row(

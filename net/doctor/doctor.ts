@@ -3,6 +3,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
+import { cite } from "../../core/base/manual.ts";
 import { auditFileIn, openAuditFile } from "../monitoring/audit-log.ts";
 import { inspectConfig } from "../config/file.ts";
 import type { ServeConfig, Variables } from "../config/file.ts";
@@ -15,10 +16,10 @@ import { hasNoDataFiles, initializeWarnings } from "../directories/no-data.ts";
 import { isWritableDirectory } from "../system/directories.ts";
 import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
-import { openRootWarning } from "../http/open-root.ts";
 import { describeBindError, listenersOf } from "../server/listeners.ts";
 import { SHARED_PORT, startsWithSharedPort } from "../server/shared-quorum-port.ts";
 import { freeSpaceFindings, volumeWarnings } from "../directories/volume-size.ts";
+import { storesOf } from "../tls/settings.ts";
 import { checkTls } from "./certificates.ts";
 import { dryRunRecovery } from "./dry-run.ts";
 import { readServerId } from "../config/server-id.ts";
@@ -43,6 +44,7 @@ export async function diagnose(file: string, env: Environment, variables?: Varia
   if (config !== undefined) {
     await checkData(config, kindOf(config, checks.configuration), checks.data);
     checkAuditLog(config, checks.configuration);
+    checkBackupUser(config, checks.configuration);
     await checkTls(config, checks.tls);
     await checkPorts(config, checks.ports);
   }
@@ -90,9 +92,7 @@ async function checkData(config: ServeConfig, kind: ServerKind, findings: Findin
   // A recovery that succeeds without the setting shows that one of the snapshots loads.
   if (config.server.snapshotTrustEmpty && dataFiles(snapshots, "snapshot").length > 0 && startsWithoutTrust(config))
     findings.add("warning", `${config.where("snapshot.trust.empty")}: ${TRUST_NOT_NEEDED}`);
-  const tree = dryRunRecovery(config, findings);
-  const openRoot = tree && openRootWarning(config, tree);
-  if (openRoot !== undefined) findings.add("warning", openRoot);
+  dryRunRecovery(config, findings);
 }
 
 function startsWithoutTrust(config: ServeConfig): boolean {
@@ -116,6 +116,20 @@ function checkAuditLog({ audit, where }: ServeConfig, findings: Findings): void 
   if (!fs.existsSync(file)) checkCreatableIn(path.dirname(file), where("audit.enable"), findings);
   // The reader of a named pipe would take the close for the end of its input.
   else if (!fs.statSync(file).isFIFO()) findings.attempt(() => openAuditFile(file, where("audit.enable")));
+}
+
+/** One client's private node is enough to refuse a backup to everyone else. SASL has no login over HTTP. */
+function checkBackupUser({ admin, server: { auth, skipAcl }, where }: ServeConfig, findings: Findings): void {
+  const commands = (["snapshot", "restore"] as const).filter((name) => admin?.[name]);
+  if (commands.length === 0 || skipAcl || (auth.digestEnabled && auth.superDigest !== undefined)) return;
+  const clientTls = admin?.needClientAuth ? admin.tls?.adminPort?.clientTls : undefined;
+  if (auth.x509SuperUser !== undefined && clientTls?.[storesOf(clientTls, "server").trusted] !== undefined) return;
+  findings.add(
+    "warning",
+    `${where(`admin.${commands[0]}.enabled`)}: no super user can log in to the AdminServer, so ${commands.join(" and ")} ` +
+      "will be refused once the ACL of any node denies the caller; define one with " +
+      `DigestAuthenticationProvider.superDigest or a certificate, and use it for backups; see ${cite("backupAccess")}`,
+  );
 }
 
 async function checkPorts(config: ServeConfig, findings: Findings): Promise<void> {

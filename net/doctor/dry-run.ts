@@ -8,7 +8,6 @@ import { cite } from "../../core/base/manual.ts";
 import { Peer } from "../../core/server/peer/peer.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
 import { StorageError } from "../../core/storage/disk/disk-runner.ts";
-import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { Findings } from "../config/findings.ts";
 import { confirmed } from "../data/live-files.ts";
@@ -20,28 +19,20 @@ const LEAVE_RUNNING =
   ". But a server is running on this directory, and its memory may have the only copy of the data. Before you stop " +
   `it, run "vivarium status", and read ${cite("removedFiles")}. If it has started without a disk, see ${cite("unmountedDisk")} instead`;
 
-interface DryRun {
-  readonly tree: DataTree | undefined;
-  readonly findings: Findings;
-}
-
-/** Returns the recovered tree, if there is one. */
-export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTree | undefined {
+export function dryRunRecovery(config: ServeConfig, findings: Findings): void {
   try {
     const run = confirmed(
       () => recoverOnce(config),
-      (each) => each.findings.messages("error")[0],
+      (each) => each.messages("error")[0],
     );
-    for (const { severity, message } of run.findings.all) findings.add(severity, message);
-    return run.tree;
+    for (const { severity, message } of run.all) findings.add(severity, message);
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
     findings.add("error", `${config.where("dataDir")}: ${error.message}`);
-    return undefined;
   }
 }
 
-function recoverOnce(config: ServeConfig): DryRun {
+function recoverOnce(config: ServeConfig): Findings {
   const findings = new Findings();
   const where = config.where("dataDir");
   let finished = false;
@@ -71,5 +62,5 @@ function recoverOnce(config: ServeConfig): DryRun {
   const server = startConfig(config);
   const actor = config.ensemble === undefined ? new StandaloneServer(server, 0) : new Peer(server, 0);
   runReadOnly(config, actor, { facts, halt: (_code, reason) => fail(reason), isFinished: () => finished });
-  return { tree: (actor instanceof Peer ? actor.database : actor.state)?.tree, findings };
+  return findings;
 }

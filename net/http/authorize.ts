@@ -1,13 +1,12 @@
 /**
  * Who may take a snapshot, restore one, or shed connections. As in Apache, the caller needs all permissions on `/` (Java:
- * Commands.handleAuthorization). An open `/` proves nothing, so for the data the ACLs of the other nodes then count too.
+ * Commands.handleAuthorization). Any client can claim a new `/`, so for the data the ACLs of the other nodes count too.
  * Every function throws {@link CommandError}.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { checkAcl, NO_IDS } from "../../core/auth/acl.ts";
 import { isLoopback } from "../../core/auth/ip-addresses.ts";
-import { SUPER_SCHEME } from "../../core/auth/providers.ts";
 import { Perms, READ_ACL_UNSAFE } from "../../core/protocol/data.ts";
 import type { Acl, Id } from "../../core/protocol/data.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
@@ -26,25 +25,25 @@ export function authorize(call: ServingCall, tree: DataTree = call.state.tree): 
     throw new CommandError(401, "Auth info is missing for the command");
   const ids = call.caller.authenticated;
   if (ids.length === 0) throw new CommandError(401, "Not authenticated");
-  if (!hasAll(call, rootAcl(tree), ids)) throw new CommandError(403, "Not authorized");
+  if (!hasAll(call, rootAcl(tree), ids)) throw refusal("the ACL of / does not give the caller all permissions");
   // With an open root any made-up password passes. That must not be a way around a protected client port.
-  const verified = ids.some(({ scheme }) => scheme === SUPER_SCHEME || scheme === "x509");
+  const verified = call.caller.isSuper || ids.some(({ scheme }) => scheme === "x509");
   if (hasAll(call, rootAcl(tree), NO_IDS) && !verified && !clientPortIsOpenTo(call))
-    throw refusal("the client port is restricted");
+    throw refusal("/ is open to world:anyone but the client port is restricted");
 }
 
 /** Checks that the caller may download `tree`. Called for the server's tree, and then again for its copy. */
 export async function authorizeDownload(call: ServingCall, tree: DataTree): Promise<void> {
   authorize(call, tree);
-  if (!nodeAclsApply(call, tree)) return;
+  if (!nodeAclsApply(call)) return;
   const { ids } = call.caller;
   const isOthersHash = ({ scheme, id }: Acl): boolean =>
     scheme === "digest" && !ids.some((own) => own.scheme === scheme && own.id === id);
   const check = forEachAcl(tree, (acl) => {
-    if (!has(call, acl, Perms.READ, ids)) throw refusal("the ACL of another node denies the caller READ");
+    if (!has(call, acl, Perms.READ, ids)) throw refusal("the ACL of a node denies the caller READ");
     // getACL hides password hashes from those without ADMIN.
     if (!has(call, acl, Perms.ADMIN, ids) && acl.some(isOthersHash))
-      throw refusal("the ACL of another node holds a password hash and denies the caller ADMIN");
+      throw refusal("the ACL of a node holds a password hash and denies the caller ADMIN");
   });
   while (!check.next().done) await nextTurn();
 }
@@ -66,9 +65,9 @@ export function authorizeReplacing(call: ServingCall, tree: DataTree, upload: Da
 /** Yields after each batch of ACLs, so that the caller can let the event loop run. */
 function* checkRestore(call: ServingCall, tree: DataTree, upload: DataTree | undefined): Generator<void> {
   authorize(call, tree);
-  if (!nodeAclsApply(call, tree)) return;
+  if (!nodeAclsApply(call)) return;
   const { ids } = call.caller;
-  const denied = refusal("the ACL of another node does not give the caller all permissions");
+  const denied = refusal("the ACL of a node does not give the caller all permissions");
   yield* forEachAcl(tree, (acl) => {
     if (!isReadOnly(acl) && !hasAll(call, acl, ids)) throw denied;
   });
@@ -103,9 +102,8 @@ function isReadOnly(acl: readonly Acl[]): boolean {
   return isDeepStrictEqual(acl, READ_ACL_UNSAFE);
 }
 
-function nodeAclsApply(call: ServingCall, tree: DataTree): boolean {
-  if (call.config.skipAcl || call.caller.ids.some(({ scheme }) => scheme === SUPER_SCHEME)) return false;
-  return hasAll(call, rootAcl(tree), NO_IDS);
+function nodeAclsApply({ config, caller }: ServingCall): boolean {
+  return !config.skipAcl && !caller.isSuper;
 }
 
 function rootAcl(tree: DataTree): readonly Acl[] {
@@ -122,7 +120,7 @@ function hasAll(call: ServingCall, acl: readonly Acl[], ids: readonly Id[]): boo
 
 /** Names no path, because the caller may not be allowed to list it. */
 function refusal(cause: string): CommandError {
-  return new CommandError(403, `Not authorized: / is open to world:anyone but ${cause}; use the super user`);
+  return new CommandError(403, `Not authorized: ${cause}; use the super user`);
 }
 
 function clientPortIsOpenTo({ instance, request: { socket } }: ServingCall): boolean {

@@ -1,6 +1,6 @@
 /** Who sent a request to the AdminServer, by its `Authorization` header. Java: Commands.handleAuthentication. */
 import type { IncomingMessage } from "node:http";
-import { mergeIds } from "../../core/auth/providers.ts";
+import { mergeIds, SUPER_SCHEME } from "../../core/auth/providers.ts";
 import type { AuthProviders } from "../../core/auth/providers.ts";
 import type { Id } from "../../core/protocol/data.ts";
 import { addressOf } from "../host/tcp.ts";
@@ -12,6 +12,8 @@ export interface Caller {
   readonly authenticated: readonly Id[];
   /** The ids that a client connection would have: `authenticated`, and the address. */
   readonly ids: readonly Id[];
+  /** The header authenticates the digest or x509 super user. */
+  readonly isSuper: boolean;
   readonly ip: string | undefined;
   /** The `user` field of an audit line. Never holds a password. */
   readonly user: string;
@@ -24,7 +26,7 @@ export function identifyCaller(
   { socket, headers }: IncomingMessage,
 ): Caller {
   const remote = addressOf(socket);
-  if (remote === undefined) return { authenticated: [], ids: [], ip: undefined, user: "" };
+  if (remote === undefined) return { authenticated: [], ids: [], isSuper: false, ip: undefined, user: "" };
   const [scheme = "", secret, extra] = headers.authorization?.split(" ") ?? [];
   const authenticate = (): readonly Id[] => {
     if (scheme === "x509") {
@@ -41,5 +43,6 @@ export function identifyCaller(
   // A digest without a colon counts as a user name, but may be a bare password or the Base64 of `user:password`.
   const named = scheme === "digest" && secret?.includes(":") !== true ? address : ids;
   const names = auth.whoAmI(named).map(({ id }) => id);
-  return { authenticated, ids, ip: address[0]!.id, user: names.filter(Boolean).join(",") };
+  const isSuper = authenticated.some((id) => id.scheme === SUPER_SCHEME);
+  return { authenticated, ids, isSuper, ip: address[0]!.id, user: names.filter(Boolean).join(",") };
 }

@@ -18,6 +18,7 @@ import { joinAddress, splitAddress } from "../host/tcp.ts";
 import { always, privileged, serving } from "./command.ts";
 import type { Call, Command, Fields, ServingCall } from "./command.ts";
 import { Entries, mapLazily } from "./json.ts";
+import { maySeePaths, namesNode, showingPaths } from "./paths.ts";
 
 export const COMMANDS: readonly Command[] = [
   serving("configuration conf config", ({ config, instance }) => ({
@@ -42,12 +43,14 @@ export const COMMANDS: readonly Command[] = [
     datadir_size: await sizeOf(description.dataDir),
     logdir_size: await sizeOf(description.dataLogDir),
   })),
-  serving("dump", ({ state: { sessions, tree } }) => ({
-    expiry_time_to_session_ids: new Map(sessions.deadlines()),
-    session_id_to_ephemeral_paths: new Entries(
-      mapLazily([...tree.sessionsWithEphemerals()], (id) => [id, tree.listEphemerals(id)]),
-    ),
-  })),
+  showingPaths(
+    serving("dump", ({ state: { sessions, tree } }) => ({
+      expiry_time_to_session_ids: new Map(sessions.deadlines()),
+      session_id_to_ephemeral_paths: new Entries(
+        mapLazily([...tree.sessionsWithEphemerals()], (id) => [id, tree.listEphemerals(id)]),
+      ),
+    })),
+  ),
   always("environment env envi", ({ config }) => Object.fromEntries(config.description.environment)),
   always("get_trace_mask gtmk", ({ trace }) => ({ tracemask: trace.mask })),
   serving("hash", ({ state }) => ({
@@ -72,7 +75,10 @@ export const COMMANDS: readonly Command[] = [
     const hosts = view!.quorumAddressesOf(role.leader).map((address) => splitAddress(address).host);
     return { is_leader: mode === "leader", leader_id: role.leader, leader_ip: hosts.join("|") };
   }),
-  serving("monitor mntr", (call) => Object.fromEntries(monitorValues(call, monotonicNow()))),
+  serving("monitor mntr", (call) => {
+    const values = [...monitorValues(call, monotonicNow())];
+    return Object.fromEntries(maySeePaths(call) ? values : values.filter(([key]) => !namesNode(key)));
+  }),
   // No packet counts are kept per observer, so there is nothing to reset.
   privileged(serving("observer_connection_stat_reset orst", () => ({}))),
   serving("observers obsr", ({ role }) => {
@@ -120,16 +126,20 @@ export const COMMANDS: readonly Command[] = [
     num_paths: watches.dataPaths,
     num_total_watches: watches.dataWatches,
   })),
-  serving("watches wchc", ({ state: { watches } }) => ({
-    session_id_to_watched_paths: new Entries(
-      mapLazily(watches.dataByWatcher(), ([watcher, paths]) => [sessionOf(watcher), paths]),
-    ),
-  })),
-  serving("watches_by_path wchp", ({ state: { watches } }) => ({
-    path_to_session_ids: new Entries(
-      mapLazily(watches.dataByPath(), ([node, watchers]) => [node, watchers.map(sessionOf)]),
-    ),
-  })),
+  showingPaths(
+    serving("watches wchc", ({ state: { watches } }) => ({
+      session_id_to_watched_paths: new Entries(
+        mapLazily(watches.dataByWatcher(), ([watcher, paths]) => [sessionOf(watcher), paths]),
+      ),
+    })),
+  ),
+  showingPaths(
+    serving("watches_by_path wchp", ({ state: { watches } }) => ({
+      path_to_session_ids: new Entries(
+        mapLazily(watches.dataByPath(), ([node, watchers]) => [node, watchers.map(sessionOf)]),
+      ),
+    })),
+  ),
   always("zabstate", zabState),
 ];
 

@@ -34,9 +34,7 @@ export async function openEndpoints(instance: Instance): Promise<Endpoints> {
     return async () => {
       const address = await bindAddress(settings.host, preferIPv6);
       const handler = (await import("./admin-server.ts")).adminHandler(instance, settings, address);
-      const listener = await listen({ ...settings, host: address, tls }, handler);
-      (await import("./open-root.ts")).watchOpenRoot(instance);
-      return listener;
+      return listen({ ...settings, host: address, tls }, handler);
     };
   };
   const prepareMetrics = async (

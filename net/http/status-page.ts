@@ -7,6 +7,7 @@ import { monotonicNow } from "../host/host.ts";
 import { packageFile } from "../system/package-files.ts";
 import type { Call, Command, Fields } from "./command.ts";
 import { always } from "./command.ts";
+import { namesNode } from "./paths.ts";
 
 /** Built from viewer/page/status.tsx. */
 const PAGE = "dist/viewer/assets/status.html";
@@ -50,8 +51,7 @@ export const STATUS_COMMAND: Command = always("status", (call) => {
       page: call.instance.config.admin?.memberPages.get(id),
       ...replicationOf(id, call),
     })),
-    // The keys of per-namespace metrics contain node names.
-    metrics: new Map(metrics.filter(([key, value]) => typeof value === "number" && !key.endsWith("_per_namespace"))),
+    metrics: new Map(metrics.filter(([key, value]) => typeof value === "number" && !namesNode(key))),
   };
 });
 

@@ -10,10 +10,13 @@ import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { CommandError, NOT_SERVING, serving } from "./command.ts";
 import type { Command, Fields, ServingCall } from "./command.ts";
 import { takeTurn } from "./json.ts";
+import { showingPaths } from "./paths.ts";
 
 const PARAMETERS = ["path", "depth", "limit", "seconds"];
 
-export const TOP_COMMAND: Command = serving("top", async (call) => {
+export const TOP_COMMAND: Command = showingPaths(serving("top", report));
+
+async function report(call: ServingCall): Promise<Fields> {
   const { query, state, response } = call;
   for (const name of query.keys()) {
     if (!PARAMETERS.includes(name))
@@ -37,7 +40,7 @@ export const TOP_COMMAND: Command = serving("top", async (call) => {
   const { byNodes, byBytes } = await inSlices(call, largestSubtrees(state.tree, top, depth, limit));
   const sessions = await busiestSessions(call, seconds, limit);
   return { path, nodes, bytes, subtrees_by_nodes: byNodes, subtrees_by_bytes: byBytes, seconds, sessions };
-});
+}
 
 function whole(query: URLSearchParams, name: string, least: number, most: number): number | undefined {
   const text = query.get(name);

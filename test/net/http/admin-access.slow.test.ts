@@ -21,6 +21,10 @@ const AS_SUPER = { auth: [{ scheme: "digest", auth: "root:hunter3" }] };
 const world = (perms: number): Acl => ({ perms, scheme: "world", id: "anyone" });
 const bob = (perms: number): Acl => ({ perms, scheme: "digest", id: digestId("bob:hunter2", "SHA1") });
 const NO_ADMIN = Perms.ALL & ~Perms.ADMIN;
+const STORES = [
+  `ssl.quorum.keyStore.location=${certificate("server.pem")}`,
+  `ssl.quorum.trustStore.location=${certificate("ca.pem")}`,
+];
 
 const newSite = (...lines: string[]) =>
   new Site(
@@ -153,17 +157,44 @@ describe("with an open ACL on /", () => {
   });
 });
 
-test.each([
-  ["a restricted root", "skipACL=no", [world(NO_ADMIN), bob(Perms.ADMIN)], BOB],
-  ["skipACL", "skipACL=yes", OPEN_ACL_UNSAFE, ANONYMOUS],
-])("with %s, snapshot and restore ignore the other nodes' ACLs", async (_, line, acl, headers) => {
-  const site = await newSite(line).start();
-  const zk = await site.connect();
-  await zk.create("/vault", "protected value", { acl: [{ perms: Perms.ALL, scheme: "digest", id: "ann:hash" }] });
-  await zk.setACL("/", acl);
-  const { body } = await send(site, "snapshot", headers);
+describe("a client that has claimed /", () => {
+  const ANN = { authorization: "digest ann:hunter1" };
+  const ann: Acl = { perms: Perms.ALL, scheme: "digest", id: digestId("ann:hunter1", "SHA1") };
+  test.each<[string, readonly Acl[]]>([
+    ["every permission", [bob(Perms.ALL)]],
+    ["ADMIN", [world(NO_ADMIN), bob(Perms.ADMIN)]],
+  ])("can neither save nor replace another user's node: %s", async (_, rootAcl) => {
+    const site = await newSite().start();
+    const [zk, empty] = [await site.connect(), await backup(site)];
+    await zk.create("/vault", "protected value", { acl: [ann] });
+    await zk.setACL("/", rootAcl);
+    const errorOf = async (...args: Parameters<typeof send>) => {
+      const { status, body } = await send(...args);
+      return `${status} ${JSON.parse(String(body)).error}`;
+    };
+    expect(await errorOf(site, "snapshot", BOB)).toMatch(/^403 .* denies the caller READ; use the super user/);
+    expect(await errorOf(site, "restore", BOB, empty)).toMatch(/^403 .* all permissions; use the super user/);
+    expect(await errorOf(site, "snapshot", ANN)).toMatch(/^403 .*the ACL of \/ .*; use the super user/);
+    expect((await backup(site)).includes("protected value")).toBe(true);
+    expect(await statusOf(site, "restore", SUPER, empty)).toBe(200);
+  });
+
+  test("can save and replace a tree whose ACLs all admit it", async () => {
+    const site = await newSite().start();
+    const zk = await site.connect();
+    await zk.create("/vault", "protected value", { acl: [ann, bob(Perms.ALL)] });
+    await zk.setACL("/", [bob(Perms.ALL)]);
+    const { body } = await send(site, "snapshot", BOB);
+    expect([body.includes("protected value"), await statusOf(site, "restore", BOB, body)]).toEqual([true, 200]);
+  });
+});
+
+test("with skipACL, snapshot and restore ignore the nodes' ACLs", async () => {
+  const site = await newSite("skipACL=yes").start();
+  await (await site.connect()).create("/vault", "protected value", { acl: [bob(Perms.ALL)] });
+  const { body } = await send(site, "snapshot", ANONYMOUS);
   expect(body.includes("protected value")).toBe(true);
-  expect(await statusOf(site, "restore", headers, body)).toBe(200);
+  expect(await statusOf(site, "restore", ANONYMOUS, body)).toBe(200);
 });
 
 test("X-Forwarded-For does not give a caller another address", async () => {
@@ -181,34 +212,40 @@ test("snapshot and restore need each of the five permissions on /", async () => 
   }
 });
 
-describe("the warning about an open ACL on /", () => {
-  const WARNING = /any client can set the ACL of \/.*/g;
-  const inLog = (site: Site) => site.log.match(WARNING) ?? [];
-  const inDoctor = async (site: Site) =>
-    (await diagnose(site.file, {})).findings.filter(({ message }) => message.match(WARNING)).map((f) => f.severity);
+describe("vivarium doctor, with snapshot or restore on", () => {
+  const DIGEST = `DigestAuthenticationProvider.superDigest=${digestId("root:hunter3", "SHA1")}`;
+  const X509 = "X509AuthenticationProvider.superUser=CN=admin";
+  const HTTPS = ["admin.forceHttps=true", ...STORES];
+  const TRUST = `ssl.trustStore.location=${certificate("ca.pem")}`;
+  const warnings = async ({ file }: Site) =>
+    (await diagnose(file, {})).findings
+      .filter(({ message }) => message.includes("no super user"))
+      .map(({ severity, message }) => `${severity} ${message}`);
 
-  test("is given only while everyone has the ADMIN permission on /", async () => {
-    const site = await newSite().start();
-    expect([inLog(site).length, await inDoctor(site)]).toEqual([1, ["warning"]]);
-    await (await site.connect()).setACL("/", [world(NO_ADMIN), bob(Perms.ADMIN)]);
-    await site.server.stop();
-    site.log = "";
-    expect([await inDoctor(site), inLog(await site.start())]).toEqual([[], []]);
-    await (await site.connect(AS_SUPER)).setACL("/", [world(Perms.ADMIN)]);
-    await eventually(() => expect(inLog(site)).toHaveLength(1));
+  test.each<[string, string[], number]>([
+    ["the defaults", [], 1],
+    ["a digest super user", [DIGEST], 0],
+    ["no digest scheme", [DIGEST, "DigestAuthenticationProvider.enabled=false"], 1],
+    ["a SASL super user", ["superUser=admin"], 1],
+    ["an x509 super user", [X509, ...HTTPS, TRUST, "admin.needClientAuth=true"], 0],
+    ["no request for a certificate", [X509, ...HTTPS, TRUST], 1],
+    ["no trust store for clients", [X509, ...HTTPS, "admin.needClientAuth=true"], 1],
+    ["plain HTTP", [X509, TRUST, "admin.needClientAuth=true"], 1],
+    ["skipACL", ["skipACL=yes"], 0],
+    ["no AdminServer", ["admin.enableServer=false"], 0],
+  ])("warns unless a super user can log in to the AdminServer: %s", async (_, lines, count) => {
+    expect(await warnings(new Site(...ADMIN, ...lines))).toHaveLength(count);
   });
 
-  test("is also given by vivarium doctor for a member of an ensemble", async () => {
+  test("also warns for a member of an ensemble", async () => {
     const [site] = await threeSites(ADMIN);
-    expect(await inDoctor(site!)).toEqual(["warning"]);
+    expect(await warnings(site!)).toEqual([expect.stringMatching(/^warning .*snapshot and restore.*superDigest/)]);
   });
 
-  test("names the settings that remove the risk, and stops once they are set", async () => {
-    const site = await newSite("admin.snapshot.enabled=false").start();
-    const advice = inLog(site)[0]!.match(/admin\.\S+=false/g)!;
-    expect(advice).toEqual(["admin.restore.enabled=false"]);
-    const fixed = await newSite("admin.snapshot.enabled=false", ...advice).start();
-    expect([inLog(fixed), await inDoctor(fixed), await inDoctor(new Site())]).toEqual([[], [], []]);
+  test("names only the commands that are on", async () => {
+    const site = new Site(...ADMIN, "admin.snapshot.enabled=false");
+    expect(await warnings(site)).toEqual([expect.stringMatching(/admin\.restore\.enabled: .* so restore /)]);
+    expect(await warnings(site.add("admin.restore.enabled=false"))).toEqual([]);
   });
 });
 
@@ -330,10 +367,6 @@ test("snapshot and restore are audited with the user and without the password", 
 });
 
 describe("an admin setting that has no effect", () => {
-  const STORES = [
-    `ssl.quorum.keyStore.location=${certificate("server.pem")}`,
-    `ssl.quorum.trustStore.location=${certificate("ca.pem")}`,
-  ];
   test.each([
     [["admin.needClientAuth=true"], "admin.needClientAuth: has no effect on plain HTTP"],
     [["admin.needClientAuth=true", "admin.portUnification=true"], "admin.needClientAuth: admin.portUnification also"],
