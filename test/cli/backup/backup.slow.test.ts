@@ -70,6 +70,19 @@ test("backup: save, status and restore bring back the saved tree, after a confir
   await expectLastingAtSites([site]);
 });
 
+fullTest("backup: the owner of / is told to use the super user once another client has a private node", async () => {
+  const { site, zk } = await downloaded();
+  await zk.addAuth("digest", "root:secret");
+  await zk.create("/vault", "", { acl: [{ perms: 31, scheme: "digest", id: "ann:hash" }] });
+  await zk.setACL("/", [{ perms: 31, scheme: "auth", id: "" }]);
+  expect(
+    await vivarium(site, ["backup", "save", addressOf(site), "a"], { env: { VIVARIUM_AUTH: "root:secret" } }),
+  ).toEqual(
+    result(1, "the ACL of a node denies the caller READ; use the super user; give USER:PASSWORD in VIVARIUM_AUTH"),
+  );
+  expect(fs.existsSync(site.path("a"))).toBe(false);
+});
+
 fullTest("backup: credentials come from a file or a variable, and no message repeats them", async () => {
   const { site, zk } = await downloaded();
   await zk.addAuth("digest", "root:sécret");

@@ -11,7 +11,7 @@ import { readConfigFile } from "../../../net/config/file.ts";
 import { ADMIN_DEFAULTS } from "../../../net/config/monitoring-keys.ts";
 import { diagnose } from "../../../net/doctor/doctor.ts";
 import { crossOriginCheck } from "../../../net/http/cross-origin.ts";
-import { ADMIN, certificate, eventually, Site, threeSites } from "../site.ts";
+import { ADMIN, certificate, Site, threeSites } from "../site.ts";
 
 type Headers = Record<string, string>;
 const ANONYMOUS = { authorization: "ip" };
