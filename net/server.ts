@@ -19,6 +19,7 @@ import { configFromSettings, readConfigFile } from "./config/file.ts";
 import type { ServeConfig, Settings } from "./config/file.ts";
 import { Findings } from "./config/findings.ts";
 import { readServerId } from "./config/server-id.ts";
+import { closeToOthers } from "./directories/close-to-others.ts";
 import { openDirectories } from "./directories/data-directory.ts";
 import { logMissingData } from "./directories/no-data.ts";
 import type { Halt } from "./host/host.ts";
@@ -104,6 +105,7 @@ async function start(serve: ServeConfig, options: StartOptions): Promise<Running
   try {
     for (const warning of [...directories.warnings, ...(await volumeWarnings(serve))]) facts.log("warn", warning);
     logMissingData(serve, facts);
+    closeToOthers(serve, facts);
     await instance.start(directories.files);
   } catch (error) {
     audit?.serverEvent("serverStart", "failure");

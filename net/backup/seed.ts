@@ -12,6 +12,7 @@ import type { ServeConfig } from "../config/file.ts";
 import { SEED_MARK } from "../directories/data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";
 import { syncFile } from "../data/writing-host.ts";
+import { DATA_FILE_MODE, giveToOwnerOf } from "../system/data-access.ts";
 import { isSameDirectory, makeDirectories, syncDirectory } from "../system/directories.ts";
 import type { Backup } from "./file.ts";
 import { encodeImage } from "./image.ts";
@@ -42,7 +43,7 @@ export async function seed(config: ServeConfig, { image, zxid, mayBeFuzzy }: Bac
   try {
     makeDirectories(staged);
     const snapshot = path.join(staged, baseNameOf(snapshotFileName(image.tree.lastProcessedZxid, "none")));
-    await fs.promises.writeFile(snapshot, encodeImage(image, config.server, mayBeFuzzy));
+    await fs.promises.writeFile(snapshot, encodeImage(image, config.server, mayBeFuzzy), { mode: DATA_FILE_MODE });
     syncFile(snapshot);
     syncDirectory(staged);
     const description = {
@@ -115,16 +116,11 @@ function moveAside(config: ServeConfig, onChange: () => void): string[] {
   return occupiedDirectories(config).map((directory) => {
     const old = path.join(path.dirname(directory), name);
     makeDirectories(old);
+    giveToOwnerOf(path.dirname(old), [old]);
     fs.renameSync(directory, path.join(old, "version-2"));
     onChange();
     syncDirectory(old);
     syncDirectory(path.dirname(directory));
     return old;
   });
-}
-
-/** A server could not write into a directory that root has made for it. */
-function giveToOwnerOf(directory: string, files: readonly string[]): void {
-  const { uid, gid } = fs.statSync(directory);
-  if (process.getuid?.() === 0 && uid !== 0) for (const file of files) fs.chownSync(file, uid, gid);
 }

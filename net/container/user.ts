@@ -1,19 +1,20 @@
 /** The user of the image's server, and its access to the volumes. */
 import fs from "node:fs";
 import path from "node:path";
+import { HISTORY_NAME } from "../system/data-access.ts";
 import { isWritableDirectory, REASONS } from "../system/directories.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
 
 /** The id of the user and of the group, as in the official image. */
 export const SERVER_USER = 1000;
-/** What a server keeps in its directories. A volume may hold other programs' files too. */
-const OWN_NAMES = /^(version-2|myid|initialize|zookeeper_audit\.log.*|\.vivarium\..*|zoo\.cfg\.dynamic.*)$/;
+/** What a server keeps in its directories, apart from its history. A volume may hold other programs' files too. */
+const OWN_NAMES = /^(myid|sessionKey(\.tmp)?|initialize|zookeeper_audit\.log.*|\.vivarium\..*|zoo\.cfg\.dynamic.*)$/;
 
 /** Gives these files, and the server's files in these directories, to the server's user, and becomes that user. */
 export function leaveRoot(paths: readonly string[]): void {
   for (const each of paths.filter((file) => fs.existsSync(file))) {
     try {
-      if (!hasForeignLink(path.resolve(each))) giveAway(fs.realpathSync(each), OWN_NAMES);
+      if (!hasForeignLink(path.resolve(each))) giveAway(fs.realpathSync(each), isOwn);
     } catch {
       // A file system may refuse this and still let the user write. `checkAccess` reports one that does not.
     }
@@ -41,13 +42,18 @@ export function hasForeignLink(file: string): boolean {
   return stats.uid !== 0 || hasForeignLink(path.resolve(fs.realpathSync(parent), fs.readlinkSync(file)));
 }
 
+function isOwn(name: string): boolean {
+  return HISTORY_NAME.test(name) || OWN_NAMES.test(name);
+}
+
 /** Follows no symbolic link. */
-function giveAway(file: string, names = /./): void {
+function giveAway(file: string, includes: (name: string) => boolean = () => true): void {
   fs.lchownSync(file, SERVER_USER, SERVER_USER);
   if (!fs.lstatSync(file).isDirectory()) return;
-  // A mounted myid may be read-only, so it comes last.
-  const entries = fs.readdirSync(file).toSorted((a, b) => Number(a === "myid") - Number(b === "myid"));
-  for (const name of entries) if (names.test(name)) giveAway(path.join(file, name));
+  // The first failure ends this, and a mounted myid may be read-only.
+  const rank = (name: string): number => Number(name === "myid") - Number(name === "version-2");
+  const entries = fs.readdirSync(file).toSorted((a, b) => rank(a) - rank(b));
+  for (const name of entries) if (includes(name)) giveAway(path.join(file, name));
 }
 
 /** Throws a {@link StartError} with the remedy if the owner of a file keeps this user from using a data directory. */

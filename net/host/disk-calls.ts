@@ -3,6 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
 import type { DiskError, FileEntry } from "../../core/actor.ts";
+import { modeOfDirectory } from "../system/data-access.ts";
 import { flagsForSync, isWindows, lacksDirectorySync } from "../system/platform.ts";
 import { inTurn } from "./in-turn.ts";
 
@@ -82,7 +83,7 @@ export async function makeDirectoriesLater(directory: string): Promise<void> {
   const parent = path.dirname(directory);
   if (parent !== directory) await makeDirectoriesLater(parent);
   try {
-    await fs.promises.mkdir(directory);
+    await fs.promises.mkdir(directory, modeOfDirectory(directory));
   } catch (error) {
     if (!(await isDirectory(directory))) throw error;
   }

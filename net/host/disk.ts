@@ -22,6 +22,7 @@ import { READ_BYTES_MAX, readTooLong } from "../../core/read-limit.ts";
 import { BufferPool } from "../../core/base/buffer-pool.ts";
 import { invariant } from "../../core/invariant.ts";
 import { DATA_ROOT } from "../../core/storage/disk/listing.ts";
+import { DATA_FILE_MODE, SECRET_FILE_MODE } from "../system/data-access.ts";
 import { isWindows } from "../system/platform.ts";
 import {
   closeFile,
@@ -109,6 +110,8 @@ const EXPECTED_BATCH_MAX = 4 * 1024 * 1024;
 /** The append position is remembered for this many closed files. A server's appends to any other go to its end. */
 const POSITIONS_KEPT = 128;
 const TXN_LOG_PREFIX = "log/version-2/log.";
+/** The key of the session passwords. Unlike the data, it is in no backup, so the group does not need it. */
+const SECRET_FILE = /\/sessionKey(\.tmp)?$/;
 const SYNCED: DiskOutcome = { kind: "synced" };
 
 export type OpenDisk = (
@@ -364,7 +367,7 @@ export class Disk {
       file = {
         name,
         path: this.#path(name),
-        mode: (name.startsWith("conf/") ? this.#volumes.confMode : undefined) ?? 0o644,
+        mode: this.#modeOf(name),
         isForced: true,
         steps: [],
         busy: false,
@@ -381,6 +384,11 @@ export class Disk {
       this.#olderPositions.delete(name);
     } else if (file.fd < 0) this.#closed.delete(file);
     return file;
+  }
+
+  #modeOf(name: FileName): number {
+    if (SECRET_FILE.test(name)) return SECRET_FILE_MODE;
+    return (name.startsWith("conf/") ? this.#volumes.confMode : undefined) ?? DATA_FILE_MODE;
   }
 
   #syncNames(directory: DirectoryName, then: Done): void {

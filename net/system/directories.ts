@@ -3,6 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
 import { bootId, isOnlyHolder, stateOfLock } from "./boot.ts";
+import { modeOfDirectory } from "./data-access.ts";
 import { flagsForSync, lacksDirectorySync } from "./platform.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 import { describeSystemError, isSystemError } from "./system-error.ts";
@@ -37,7 +38,7 @@ export function makeDirectories(directory: string): void {
   const parent = path.dirname(directory);
   if (parent !== directory) makeDirectories(parent);
   try {
-    fs.mkdirSync(directory);
+    fs.mkdirSync(directory, modeOfDirectory(directory));
   } catch (error) {
     // Another process may have made it just now.
     if ((error as NodeJS.ErrnoException).code !== "EEXIST" || !fs.statSync(directory).isDirectory()) throw error;

@@ -80,6 +80,20 @@ test("operations on one file complete in order, and reads see the appends before
   expect(bench.text(A)).toBe("onetwothree");
 });
 
+testWith("file modes").each([
+  ["beside", {}],
+  ["apart from", { log: "elsewhere" }],
+])("only its owner can read the session key, %s the log", async (_, volumes) => {
+  const bench = start(volumes);
+  const names = ["sessionKey", "sessionKey.tmp"];
+  for (const name of names) {
+    bench.append(`data/${name}` as FileName, "key");
+    bench.disk.sync(bench.op(), `data/${name}` as FileName);
+  }
+  await bench.settle();
+  expect(names.map((name) => fs.statSync(path.join(bench.directory, name)).mode & 0o777)).toEqual([0o600, 0o600]);
+});
+
 test("a new file is created with its first bytes, so it is never seen empty", async () => {
   const bench = start();
   const sizes = new Set<number>();
