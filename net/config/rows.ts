@@ -321,7 +321,7 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       "allowReverseDnsLookup",
       "allowReverseDnsLookup",
       flag,
-      String(use === QUORUM_TLS),
+      "false",
       "accept the reverse DNS name of an incoming connection",
     ),
   ];

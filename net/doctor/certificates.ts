@@ -1,14 +1,15 @@
 /** The doctor's checks of TLS. It loads every store as a server does, and tries the contexts in a handshake. */
+import os from "node:os";
 import type { SecureContextOptions } from "node:tls";
 import { isExpiring } from "../../core/server/monitoring/resources.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { Findings } from "../config/findings.ts";
-import { bindAddress } from "../host/bind-address.ts";
+import { addressesToBind, bindAddress } from "../host/bind-address.ts";
 import { splitAddress } from "../host/tcp.ts";
 import { contextSource, listening } from "../tls/context.ts";
 import type { ContextSource } from "../tls/context.ts";
 import { anchorsOf } from "../tls/expiry.ts";
-import { checkServer } from "../tls/host-names.ts";
+import { checkServer, isCertificateFor } from "../tls/host-names.ts";
 import { tlsDialler } from "../tls/quorum.ts";
 import { chainOf } from "../tls/stores.ts";
 import type { TlsKeys } from "../tls/stores.ts";
@@ -48,12 +49,6 @@ export async function checkTls(config: ServeConfig, findings: Findings): Promise
     load(tls, { prefix: "ssl.", where }, "client", own);
     for (const { severity, message } of own.all) findings.addOnce(severity === "note" ? "note" : "warning", message);
   }
-  if (ensemble?.tls !== undefined && ensemble.tls.hostnameVerification !== false) {
-    findings.add(
-      "warning",
-      `${where("sslQuorum")}: certificates must name their hosts; Apache 3.9 skips that check unless fips-mode=false`,
-    );
-  }
 }
 
 /** Reports the start's warnings and the certificates' dates. Undefined if the stores cannot be loaded. */
@@ -80,11 +75,12 @@ function load(settings: TlsSettings, keys: TlsKeys, role: TlsRole, findings: Fin
 
 /** The member dials itself, in place of another member with the same trust store. */
 async function tryAsMember(
-  { ensemble, where, preferIPv6 }: ServeConfig,
+  config: ServeConfig,
   accepting: ContextSource,
   dialling: ContextSource,
   findings: Findings,
 ): Promise<void> {
+  const { ensemble, where, preferIPv6 } = config;
   const settings = ensemble!.tls!;
   const place = where("ssl.quorum.keyStore.location");
   const own = chainOf(accepting())[0]!;
@@ -97,7 +93,9 @@ async function tryAsMember(
     else findings.add("strict", problem);
   }
   if (settings.hostnameVerification === false) return;
-  for (const host of new Set(ensemble!.electionAddresses.map((address) => splitAddress(address).host))) {
+  const ownHosts = [...new Set(ensemble!.electionAddresses.map((address) => splitAddress(address).host))];
+  await checkCallerName(config, ownHosts, dialling, findings);
+  for (const host of ownHosts) {
     if (WILDCARD.test(host)) continue;
     const address = await bindAddress(host, preferIPv6).catch(() => undefined);
     // The other members' files may have another name for this one.
@@ -106,6 +104,39 @@ async function tryAsMember(
         "warning",
         `${place}: the certificate does not name ${host}, so a member that dials that host refuses it`,
       );
+  }
+}
+
+/** Whether members with the same settings and the same list accept the names in the certificate that this one calls with. */
+async function checkCallerName(
+  { ensemble, where }: ServeConfig,
+  ownHosts: readonly string[],
+  dialling: ContextSource,
+  findings: Findings,
+): Promise<void> {
+  const settings = ensemble!.tls!;
+  if (settings.clientHostnameVerification === false || settings.clientAuth === "none") return;
+  const certificate = chainOf(dialling())[0]!.toLegacyObject();
+  const namesAny = (hosts: readonly string[]): boolean => hosts.some((host) => isCertificateFor(certificate, host));
+  if (namesAny(ensemble!.hosts)) return;
+  const named = ownHosts.filter((host) => !WILDCARD.test(host));
+  if (namesAny((await Promise.all(named.map((host) => addressesToBind(host).catch(() => [])))).flat())) return;
+  const key = `ssl.quorum.${STORE_KEYS[storesOf(settings, "client").own]}.location`;
+  const problem = `${where(key)}: the certificate names no listed host or address`;
+  // The others list a wildcard's member under a name that is not known here, and may see it call from any interface.
+  if (named.length === 0 || settings.allowReverseDnsLookup === true || namesAny(externalAddresses()))
+    findings.add("warning", `${problem}; check that it names this member's host as the other members list it`);
+  else findings.add("strict", `${problem}, so the other members refuse this one; issue one that names ${named[0]}`);
+}
+
+function externalAddresses(): string[] {
+  try {
+    return Object.values(os.networkInterfaces())
+      .flat()
+      .flatMap((each) => (each?.internal === false ? each.address : []));
+  } catch {
+    // A sandbox may forbid the call.
+    return [];
   }
 }
 

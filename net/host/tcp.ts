@@ -361,8 +361,11 @@ export class Tcp {
       if (isServer && level === "warn" && !isAbandoned) this.#dialling.contacts?.onRefused(from, error, code);
       socket.destroy();
     };
+    const otherHost = isPeerPort({ port })
+      ? "its certificate names neither its address nor the host of a server.N line here"
+      : "its certificate names another host";
     const identified = (socket: TLSSocket, peer: Identified | undefined): void => {
-      if (peer === undefined) failed(socket, verificationError(socket) ?? "its certificate names another host", true);
+      if (peer === undefined) failed(socket, verificationError(socket) ?? otherHost, true);
       else this.#acceptStream(socket, port, peer.subject);
     };
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {

@@ -20,7 +20,7 @@ export function checkServer(
   return error === undefined || (address !== undefined && isCertificateFor(certificate, address)) ? undefined : error;
 }
 
-/** The certificate of an incoming connection must name its address, one of `hosts`, or the address's reverse DNS name. */
+/** The certificate of an incoming connection must name its address or one of `hosts`. With `reverseDns`, the address's name will do. */
 export async function matchesClient(
   certificate: tls.PeerCertificate,
   address: string | undefined,
@@ -52,7 +52,7 @@ function nameOf(address: string): Promise<string | undefined> | undefined {
  * Whether the certificate is for `host`. As in Java, the common name of a certificate without alternative names may be
  * an IP address, which Node does not accept.
  */
-function isCertificateFor(certificate: tls.PeerCertificate, host: string): boolean {
+export function isCertificateFor(certificate: tls.PeerCertificate, host: string): boolean {
   if (tls.checkServerIdentity(host, certificate) === undefined) return true;
   return certificate.subjectaltname === undefined && certificate.subject.CN === host;
 }

@@ -40,7 +40,7 @@ export function quorumTls(
         if (!socket.authorized) return undefined;
         const known =
           !checkClients ||
-          (await matchesClient(certificate, socket.remoteAddress, [...hosts], settings.allowReverseDnsLookup ?? true));
+          (await matchesClient(certificate, socket.remoteAddress, [...hosts], settings.allowReverseDnsLookup ?? false));
         return known ? { subject: undefined } : undefined;
       },
     },

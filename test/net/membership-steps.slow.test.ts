@@ -1,12 +1,14 @@
-/** The steps of docs/operate/membership.md for observers and addresses, and the doctor's step of upgrading.md. */
+/** The steps of docs/operate/membership.md for observers, addresses and TLS, and the doctor's step of upgrading.md. */
+import dns from "node:dns/promises";
 import fs from "node:fs";
-import { describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { digestId } from "../../core/auth/providers.ts";
 import { diagnose } from "../../net/doctor/doctor.ts";
 import { modeOf } from "../../real/servers/four-letter-word.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { readPage } from "../docs/pages.ts";
 import { eventually, leaderFirst, Site, startAll } from "./site.ts";
+import { issue, keyStoreOf, pemOf } from "./tls/issue.ts";
 
 type Role = "participant" | "observer";
 
@@ -16,6 +18,8 @@ const RECONFIG = [
   "standaloneEnabled=false",
   `DigestAuthenticationProvider.superDigest=${digestId(SUPER_USER, "SHA1")}`,
 ];
+const CA = issue("ca", undefined, { isCa: true });
+const TLS = ["sslQuorum=true", "ssl.quorum.keyStore.location=./own.pem", "ssl.quorum.trustStore.location=./ca.pem"];
 
 class Member extends Site {
   readonly id: number;
@@ -35,8 +39,15 @@ class Member extends Site {
     return `server.${this.id}=${this.#quorumAddress}:${this.role};${this.#clientAddress}`;
   }
 
-  async takeNewAddress(): Promise<this> {
-    this.#quorumAddress = `127.0.0.1:${await freePort()}:${await freePort()}`;
+  /** With a certificate that names only this host. */
+  moveTo(host: string): Promise<this> {
+    this.write("ca.pem", pemOf([CA]));
+    this.write("own.pem", keyStoreOf([issue("member", CA, { hosts: [host] })]));
+    return this.takeNewAddress(host);
+  }
+
+  async takeNewAddress(host = "127.0.0.1"): Promise<this> {
+    this.#quorumAddress = `${host}:${await freePort()}:${await freePort()}`;
     this.#clientAddress = `127.0.0.1:${await freePort()}`;
     return this;
   }
@@ -52,8 +63,10 @@ class Member extends Site {
   }
 }
 
-async function startWithData(settings: readonly string[]): Promise<Member[]> {
-  const members = await Promise.all([1, 2, 3].map((id) => new Member(id, settings).takeNewAddress()));
+async function startWithData(settings: readonly string[], ids: readonly number[] = [1, 2, 3]): Promise<Member[]> {
+  const place = (member: Member) =>
+    settings.includes(TLS[0]) ? member.moveTo(`zk${member.id}.test`) : member.takeNewAddress();
+  const members = await Promise.all(ids.map((id) => place(new Member(id, settings))));
   await startAll(members.map((member) => member.configure(members)));
   const zk = await members[0]!.connect();
   await zk.create("/kept", null);
@@ -144,6 +157,105 @@ describe.each(["restarts", "reconfig"] as const)("changing members by %s", (meth
     await moved.takeNewAddress();
     await moved.serve(members);
     await tellOthers(members, moved);
+    await expectServed(members);
+  });
+});
+
+describe("with TLS, and certificates that name only hosts", () => {
+  const NEW_HOST = "new.test";
+  const SETTINGS = { restarts: TLS, reconfig: [...TLS, ...RECONFIG] };
+
+  beforeEach(() => {
+    const lookup = vi.spyOn(dns, "lookup").mockResolvedValue([{ address: "127.0.0.1", family: 4 }]);
+    return () => lookup.mockRestore();
+  });
+
+  /** Returns the observer that never runs, with the line that the page shows. */
+  async function listNewHost(method: string, members: readonly Member[]): Promise<Member> {
+    const [shown] = /^server\.99=.*$/m.exec(readPage("docs/operate/membership.md"))!;
+    const line = shown.replace(/=[^:]+:\d+:\d+/, `=${NEW_HOST}:${await freePort()}:${await freePort()}`);
+    const placeholder = { id: 99, line } as Member;
+    if (method === "reconfig") await reconfig([...members, placeholder], placeholder);
+    else {
+      for (const member of (await leaderFirst(members)).toReversed() as Member[]) {
+        await member.server.stop();
+        await member.serve([...members, placeholder]);
+      }
+    }
+    return placeholder;
+  }
+
+  /** Starts `changed` on the new host, gives the others its line, and removes the placeholder. */
+  async function join(method: string, members: readonly Member[], changed: Member, placeholder: Member): Promise<void> {
+    await changed.moveTo(NEW_HOST);
+    await changed.serve(members);
+    if (method === "reconfig") {
+      await reconfig(members, changed);
+      await reconfig(members, placeholder);
+    } else await restartOthers(members, changed);
+    await expectServed(members.toSorted((a, b) => a.id - b.id));
+  }
+
+  // The larger id opens the link for elections.
+  test.each([
+    ["restarts", [2, 3, 4], "participant", 1],
+    ["restarts", [1, 2], "participant", 3],
+    ["restarts", [1, 2, 3], "observer", 4],
+    ["reconfig", [2, 3, 4], "participant", 1],
+    ["reconfig", [1], "participant", 2],
+    ["reconfig", [1, 2, 3], "observer", 4],
+  ] as const)("by %s, the voters %j add the %s %i after they list its host", async (method, ids, role, id) => {
+    const old = await startWithData(SETTINGS[method], ids);
+    const added = Object.assign(new Member(id, SETTINGS[method]), { role });
+    await join(method, [...old, added], added, await listNewHost(method, old));
+  });
+
+  test.each([
+    ["restarts", 1],
+    ["restarts", 3],
+    ["reconfig", 1],
+    ["reconfig", 3],
+  ] as const)("by %s, member %i moves after the others list its new host", async (method, id) => {
+    const members = await startWithData(SETTINGS[method]);
+    const placeholder = await listNewHost(method, members);
+    const moved = members[id - 1];
+    const others = members.filter((member) => member !== moved);
+    if (method === "reconfig") await reconfig(others, moved);
+    await moved.server.stop();
+    if (method === "reconfig") fs.renameSync(moved.path("data/version-2"), moved.path("old"));
+    await leaderFirst(others);
+    await join(method, members, moved, placeholder);
+  });
+
+  test("a standalone server gets its second voter without listing the host first", async () => {
+    const members = [await new Member(1, TLS).moveTo("zk1.test"), await new Member(2, TLS).moveTo(NEW_HOST)];
+    const [first, second] = members;
+    await first.serve([first]);
+    const zk = await first.connect();
+    await zk.create("/kept", null);
+    await zk.close();
+    await second.configure(members).start();
+    await first.server.stop();
+    await first.serve(members);
+    await expectServed(members);
+  });
+
+  test("a new member whose host the others do not list is refused, and their log says so", async () => {
+    const old = await startWithData(TLS);
+    const added = await new Member(4, TLS).moveTo(NEW_HOST);
+    await added.configure([...old, added]).start();
+    for (const member of old) await eventually(() => expect(member.log).toContain("nor the host of a server.N line"));
+    expect(modeOf(await added.word("srvr"))).toBeUndefined();
+  });
+
+  test.each([1, 3])("after a reconfig, member %i is replaced with a list of itself and one other", async (id) => {
+    const members = await startWithData(SETTINGS.reconfig);
+    const replaced = members[id - 1];
+    await reconfig(members, members[1]);
+    await replaced.server.stop();
+    fs.renameSync(replaced.path("data/version-2"), replaced.path("old"));
+    const [, follower] = await leaderFirst(members.filter((member) => member !== replaced));
+    await replaced.serve([replaced, follower as Member]);
     await expectServed(members);
   });
 });

@@ -81,8 +81,8 @@ test.each([
     "the certificate names another host",
     issue("a", CA, { address: "127.0.0.9" }),
     [CA],
-    true,
-    /does not name 127.0.0.1/,
+    false,
+    /strict .*names no listed host or address[^]*does not name 127.0.0.1/,
   ],
 ])("doctor judges a member's stores if %s", async (_, own, trusted, ok, finding) => {
   expect(await doctor(withStores(await PORTS.quorum(), [own], trusted))).toEqual([ok, expect.stringMatching(finding)]);

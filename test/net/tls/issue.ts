@@ -19,6 +19,8 @@ export interface Traits {
   readonly permits?: string;
   /** Of a leaf. Default: 127.0.0.1. */
   readonly address?: string;
+  /** Of a leaf, in place of its address. */
+  readonly hosts?: readonly string[];
   /** Bytes of an extension without a meaning. */
   readonly padding?: number;
 }
@@ -43,13 +45,14 @@ let serial = 0x1000;
 /** Self-signed without an `issuer`. The signer's key is an EC key. */
 export function issue(name: string, issuer?: Issued, traits: Traits = {}): Issued {
   const { keys = generateKeyPairSync("ec", { namedCurve: "P-256" }), pathLength, onlyFor, permits, padding } = traits;
+  const names = traits.hosts?.map((host) => der(0x82, Buffer.from(host))) ?? [ip(traits.address ?? "127.0.0.1")];
   const extensions = [
     traits.isCa
       ? extension(
           "551d13",
           sequence(hex("0101ff"), ...(pathLength === undefined ? [] : [der(2, Buffer.of(pathLength))])),
         )
-      : extension("551d11", sequence(ip(traits.address ?? "127.0.0.1"))),
+      : extension("551d11", sequence(...names)),
     onlyFor && extension("551d25", sequence(oid(`2b060105050703${USAGES[onlyFor]}`))),
     permits && extension("551d1e", sequence(der(0xa0, sequence(ip(permits, "ffffffff"))))),
     padding && extension("883701", der(4, Buffer.alloc(padding))),

@@ -38,7 +38,7 @@ function member(trusted: readonly Issued[] | string, protocol = "TLSv1.3", own =
   const site = new Site();
   const trustStore = site.write("trust.pem", typeof trusted === "string" ? trusted : pemOf(trusted));
   const keyStore = site.write("own.pem", keyStoreOf(own));
-  const settings = { trustStore, keyStore, enabledProtocols: [protocol], reload: true, allowReverseDnsLookup: false };
+  const settings = { trustStore, keyStore, enabledProtocols: [protocol], reload: true };
   const { listener, dialler } = quorumTls(settings, false, [], String);
   let report: (verdict: string) => void;
   const accept = listener.acceptor((server) => {

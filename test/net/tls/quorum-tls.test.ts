@@ -129,17 +129,22 @@ const LOCAL = await lookupService("127.0.0.1", 0).then(
   () => "",
 );
 testWith(found("the name localhost for 127.0.0.1", /^localhost(\.localdomain)?$/.test(LOCAL)))(
-  "a caller that is not a member may be verified by its name in /etc/hosts",
+  "with allowReverseDnsLookup=true, a caller that is not a member may be verified by its name in /etc/hosts",
   async () => {
-    const byName = between({ keyStore: file("by-name.pem"), trustStore: file("by-name.pem") });
+    const byName = between({
+      keyStore: file("by-name.pem"),
+      trustStore: file("by-name.pem"),
+      allowReverseDnsLookup: true,
+    });
     expect(await dial(byName, `localhost:${await accepting(byName)}`)).toBe("echo");
   },
 );
 
-test("reverse DNS never verifies a dialled server, nor a caller with allowReverseDnsLookup=false", async () => {
+test("reverse DNS never verifies a dialled server, nor by default a caller", async () => {
   const byName = { keyStore: file("by-name.pem"), trustStore: file("by-name.pem") };
-  expect(await dial(between(byName), `127.0.0.1:${await accepting(between(byName))}`)).toBe("unreachable");
-  const strict = await accepting(between({ ...byName, allowReverseDnsLookup: false }));
+  const lax = between({ ...byName, allowReverseDnsLookup: true });
+  expect(await dial(lax, `127.0.0.1:${await accepting(lax)}`)).toBe("unreachable");
+  const strict = await accepting(between(byName));
   expect(await dial(between(byName), `localhost:${strict}`)).toMatch(/^(peer|reset)$/);
 });
 
