@@ -37,7 +37,8 @@ For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for 
 Exit code: 0 if the server serves, otherwise 1. If a member does not serve, standard error has the reason,
 a command that helps, and the name of the reason in ${cite("notServing")}. So it does if members have the data of
 two ensembles, or if a standalone server refuses writes. It also names each port that a member has yet to bind,
-recent refusals between members, and the last loss of data that the ensemble has accepted.`;
+recent refusals between members, the last loss of data that the ensemble has accepted, and the members that keep
+session passwords public.`;
 
 interface Target {
   readonly host: string;

@@ -45,14 +45,25 @@ const TESTS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   "a missed `NodeDeleted`": {
     "test/core/server/read-access.test.ts": ["a restored watch on a missing node reports NodeDeleted to any client"],
   },
+  "another client's session": {
+    "test/core/server/sessions.test.ts": ["a wrong password is answered like an unknown session"],
+    "test/core/server/passwords.test.ts": ["begins with secret passwords in its first epoch"],
+  },
   "the AdminServer's `snapshot`": {
     "test/net/http/admin-access.slow.test.ts": ["snapshot and restore obey the ACL of every node"],
+  },
+  "the AdminServer's `restore`": {
+    "test/net/http/admin-access.slow.test.ts": ["can neither save nor replace another user's node"],
   },
   "paths in four-letter words": {
     "test/core/server/words.test.ts": ["only srvr is answered, unless the whitelist names the word"],
   },
   "paths in the AdminServer's monitoring commands": {
     "test/net/http/top.test.ts": ["top: lists the largest subtrees and the busiest sessions, and no data"],
+    "test/net/http/paths.slow.test.ts": [
+      "sees paths only with an allowed Host and without a proxy's header",
+      "sees paths only as the super user",
+    ],
   },
   "CVE-2026-115448": {
     "test/core/server/advisories.test.ts": ["a deep chain of nodes is written to a snapshot and read back"],
@@ -95,9 +106,7 @@ const TESTS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   },
   "CVE-2026-24308": { "test/net/advisories.slow.test.ts": ["the client logs none of its passwords"] },
   "CVE-2026-24281": {
-    "test/net/tls/quorum-tls.test.ts": [
-      "reverse DNS never verifies a dialled server, nor a caller with allowReverseDnsLookup=false",
-    ],
+    "test/net/tls/quorum-tls.test.ts": ["reverse DNS never verifies a dialled server, nor by default a caller"],
   },
   "CVE-2025-58457": {
     "test/net/http/admin-access.slow.test.ts": ["snapshot and restore need each of the five permissions on /"],
