@@ -22,7 +22,6 @@ import { bugsOf } from "../mutants.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { Word } from "../protocol/words.ts";
-import { reportPasswords } from "../session/password-messages.ts";
 import { SessionTracker } from "../session/tracker.ts";
 import { NO_DATABASE, startFailure } from "../storage/disk/damage.ts";
 import type { RunningJob } from "../storage/disk/disk-runner.ts";
@@ -98,7 +97,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
       mode: this.mode,
       waiting: withRestore(waitForStorage(this.#writability, false), this.#files.restored, config.description),
       refusesWrites: this.refusingWrites,
-      passwords: this.serving ? reportPasswords(this.passwords.state!) : [],
+      passwords: this.serving ? this.passwords.report(config.serverId, () => true) : [],
       lacksFiles: this.#files.isSuspended,
     }));
     this.#port = this.#parts.port;
@@ -316,11 +315,11 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
 
   /** Writes wait for the first attempt at a repair. If that fails, they are refused until a later one succeeds. */
   #onFilesChecked(cx: Context, hasResumed: boolean): void {
+    if (!this.#files.isSuspended && !this.#stopping) this.passwords.file.restore(cx);
     if (!hasResumed && this.#files.phase.kind !== "obstructed") return;
     const { log, logAndSync, role } = this.#serving!;
     if (hasResumed) {
       logAndSync.onResumed(cx);
-      this.passwords.file.rewrite(cx);
       if (role.snapshots.wasDropped) role.snapshots.take(cx);
       this.#onWritable(cx);
     } else {
@@ -341,6 +340,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     if (result.lastZxid < 0) return cx.halt(EXIT_DATA_DIRECTORY, NO_DATABASE);
     this.#parts.stats.recovered(result.txnsReplayed, result.snapshotLoadTime);
     this.#files.onRecovered(result.skipped);
+    this.passwords.isSeeded = result.hasLogs === false;
     this.#passwords.choose(cx, result.sessions.size > 0, (then) => {
       this.#isRecovering = false;
       this.#serve(then, result);

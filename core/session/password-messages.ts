@@ -11,23 +11,28 @@ const OBSTACLES: Readonly<Record<Obstacle, string>> = {
 const MAY_DOWNGRADE = "a downgrade or a return to Apache ZooKeeper is safe for the sessions";
 const MAY_NOT_DOWNGRADE = "do not downgrade yet: for about a session timeout, clients may still have secret passwords";
 
-/** A learner passes its `leader`, because one without a key tells it nothing about the other members. */
-export function describePasswords({ isSecret, isSettled, obstacles }: PasswordState, leader?: number): string {
+export const KEY_NOT_STORED: string = `this server ${OBSTACLES.disk}, so its restart may end sessions`;
+
+export function describePasswords({ isSecret, isSettled, obstacles }: PasswordState): string {
   if (isSecret)
     return isSettled
       ? "session passwords are secret"
       : "session passwords are changing to secret ones: for about a session timeout, the older sessions can still be taken over";
-  const known = [...obstacles].filter(([id]) => id === leader || obstacles.get(leader!) !== "release");
-  const causes = known.sort(([a], [b]) => a - b).map(([id, obstacle]) => `server ${id} ${OBSTACLES[obstacle]}`);
+  const causes = [...obstacles].sort(([a], [b]) => a - b).map(([id, one]) => `server ${id} ${OBSTACLES[one]}`);
   return `session passwords are public, so a client can take over another's session: ${causes.join(", and ")}`;
 }
 
 /** The lines for `vivarium status`, which says nothing once the passwords are secret. */
-export function reportPasswords(state: PasswordState, leader?: number): string[] {
+export function reportPasswords(state: PasswordState, leader: number, isMember: (id: number) => boolean): string[] {
   const { isSecret, isSettled, obstacles } = state;
   if (isSecret) return isSettled ? [] : [`Note: ${describePasswords(state)}`];
-  const warning = `Warning: ${describePasswords(state, leader)}`;
+  // A leader without a key tells nothing of the other members, and no change settles under it.
+  if (obstacles.get(leader) === "release") {
+    const warning = `Warning: ${describePasswords({ ...state, obstacles: new Map([[leader, "release"]]) })}`;
+    return isSettled ? [warning, `Note: ${MAY_DOWNGRADE}`] : [warning];
+  }
+  const warning = `Warning: ${describePasswords(state)}`;
   // Any other obstacle may end by itself, in the middle of a downgrade.
-  if (![...obstacles.values()].some((one) => one === "setting" || one === "release")) return [warning];
-  return [warning, `Note: ${isSettled ? MAY_DOWNGRADE : MAY_NOT_DOWNGRADE}`];
+  const isLasting = [...obstacles].some(([id, one]) => isMember(id) && (one === "setting" || one === "release"));
+  return isLasting ? [warning, `Note: ${isSettled ? MAY_DOWNGRADE : MAY_NOT_DOWNGRADE}`] : [warning];
 }

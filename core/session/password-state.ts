@@ -42,14 +42,15 @@ export function firstState(key: string, unheard: readonly number[]): PasswordSta
   return { key, isSecret: false, isSettled: true, obstacles, version: 0 };
 }
 
-/** The state of a server whose file is unusable. The file shows that its clients had no need of public passwords. */
-export function stateAfterDamage(key: string): PasswordState {
+/** The state of a server that has had secret passwords, and has lost their key. Public ones do not return for that. */
+export function stateAfterLoss(key: string): PasswordState {
   return { key, isSecret: true, isSettled: true, obstacles: new Map(), version: 0 };
 }
 
 /**
  * The state that a new leader continues from. No learner of its quorum has a later currentEpoch. One with an earlier epoch
- * may have a state that never took effect, so it counts only if the leader has lost its own.
+ * may have a state that never took effect, so it counts only if the leader has lost its own. Before the first epoch, the
+ * others' states are those of unrelated standalone servers.
  */
 export function latestState(
   own: PasswordState | undefined,
@@ -57,7 +58,7 @@ export function latestState(
   offers: readonly Offer[],
 ): PasswordState | undefined {
   const candidates = offers.filter(
-    (offer) => own === undefined || (offer.currentEpoch === currentEpoch && offer.state.key === own.key),
+    (offer) => own === undefined || (offer.currentEpoch === currentEpoch && currentEpoch > 0),
   );
   if (own !== undefined) candidates.unshift({ state: own, currentEpoch });
   return candidates.sort((a, b) => b.currentEpoch - a.currentEpoch || b.state.version - a.state.version)[0]?.state;

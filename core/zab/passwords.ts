@@ -6,7 +6,7 @@ import { logRefusal } from "../base/invalid.ts";
 import type { ServerConfig } from "../config.ts";
 import { isSamePassword, publicPassword, secretPasswords } from "../session/password.ts";
 import { PasswordChange } from "../session/password-change.ts";
-import { describePasswords } from "../session/password-messages.ts";
+import { describePasswords, KEY_NOT_STORED, reportPasswords } from "../session/password-messages.ts";
 import type { Obstacle, Offer, PasswordState } from "../session/password-state.ts";
 import {
   firstState,
@@ -16,7 +16,7 @@ import {
   latestState,
   nextState,
   parseState,
-  stateAfterDamage,
+  stateAfterLoss,
   versioned,
   withObstacles,
 } from "../session/password-state.ts";
@@ -30,7 +30,7 @@ export interface Leadership {
   readonly currentEpoch: number;
   readonly offers: readonly Offer[];
   readonly heard: readonly (readonly [id: number, obstacle: Obstacle | undefined])[];
-  /** The members that have served this history before. They count only if no server has a state. */
+  /** The members that have served this history before. They count only if no server has a state. Empty if it is new here. */
   readonly earlierMembers: readonly number[];
   readonly hasSessions: boolean;
 }
@@ -39,11 +39,13 @@ export class SessionPasswords {
   readonly file: KeyFile;
   /** Undefined until the server has had a leader, or has read its file. */
   state: PasswordState | undefined;
+  /** The start has found a snapshot without logs. */
+  isSeeded = false;
   readonly #config: ServerConfig;
   /** Without a state it is a new one, which only the sessions of a read-only server use. */
   #key = "";
   #secretOf!: (session: SessionId) => Uint8Array;
-  #wasDamaged = false;
+  #isKeyLost = false;
   #change: PasswordChange | undefined;
   /** The epoch in which this server last chose the state. */
   #epoch = 0;
@@ -62,9 +64,9 @@ export class SessionPasswords {
     const text = yield* this.file.read(io);
     this.state = typeof text === "string" ? parseState(text) : undefined;
     this.#useKey(this.state?.key ?? bytesToHex((io.cx.randomBytes ?? randomBytes)(KEY_BYTES)));
-    this.#wasDamaged = text !== undefined && this.state === undefined;
-    if (!this.#wasDamaged) return;
-    const failure = typeof text === "object" ? text.error : "its content is damaged";
+    this.#isKeyLost = this.state === undefined && (text !== undefined || this.file.hasMark);
+    if (!this.#isKeyLost) return;
+    const failure = typeof text === "object" ? text.error : text === undefined ? "it is missing" : "it is damaged";
     logRefusal(io.cx.facts, "warn", KEY_LOST, { failure, invalid: "file" });
   }
 
@@ -85,6 +87,12 @@ export class SessionPasswords {
     return takesPublic && isSamePassword(publicPassword(session), password);
   }
 
+  /** For `vivarium status` on a server that serves. */
+  report(leader: number, isMember: (id: number) => boolean): string[] {
+    const lines = reportPasswords(this.state!, leader, isMember);
+    return this.file.failure === undefined || !this.state!.isSecret ? lines : [...lines, `Warning: ${KEY_NOT_STORED}`];
+  }
+
   // Learners
 
   follow(cx: Context, state: PasswordState): void {
@@ -93,19 +101,21 @@ export class SessionPasswords {
 
   /** The leader has no key. It tells nothing of the `others`, and cannot tell when the clients have reconnected. */
   followWithoutKey(cx: Context, epoch: number, leader: number, others: readonly number[]): void {
+    const before = this.state ?? firstState(this.#key, []);
     const state = withObstacles(firstState(this.#key, others), [[leader, "release"]]);
-    this.#set(cx, versioned(this.state ?? firstState(this.#key, []), state, epoch));
+    this.#set(cx, versioned(before, { ...state, isSettled: before.isSettled && !before.isSecret }, epoch));
   }
 
   // A leader or a standalone server
 
   /** Chooses the state of a new epoch. Calls `then` when that may be used, which may be at once. */
   lead(cx: Context, facts: Leadership, then: (cx: Context) => void): void {
-    const { epoch, currentEpoch, offers, heard, earlierMembers, hasSessions } = facts;
+    const { epoch, currentEpoch, offers, heard, earlierMembers } = facts;
     const { serverId } = this.#config;
-    const before =
-      latestState(this.state, currentEpoch, offers) ??
-      (this.#wasDamaged ? stateAfterDamage(this.#key) : firstState(this.#key, earlierMembers));
+    const latest = latestState(this.state, currentEpoch, offers);
+    const before = latest ?? (this.#isKeyLost ? stateAfterLoss(this.#key) : firstState(this.#key, earlierMembers));
+    // The clients of a backup's sessions have the passwords of a key that is not here.
+    const hasSessions = facts.hasSessions && !(latest === undefined && this.isSeeded && earlierMembers.length === 0);
     const stateWith = (own: Obstacle | undefined): PasswordState =>
       nextState(withObstacles(before, [...heard, [serverId, own]]), hasSessions);
     const state = versioned(before, stateWith(this.ownObstacle), epoch);
@@ -157,7 +167,7 @@ export class SessionPasswords {
     this.state = state;
     this.#useKey(state.key);
     if (state.isSettled) this.#change = undefined;
-    this.file.store(cx, formatState(toStore));
+    this.file.store(cx, { text: formatState(toStore), isSecret: toStore.isSecret });
   }
 
   #useKey(key: string): void {

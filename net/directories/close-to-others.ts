@@ -20,7 +20,7 @@ export function closeToOthers({ dataDir, dataLogDir }: ServeConfig, facts: Facts
   const found: Record<Outcome, string[]> = { unchanged: [], closed: [], open: [] };
   for (const file of new Set([dataDir, dataLogDir].flatMap(historyIn))) found[close(file)].push(file);
   if (found.closed.length > 0) {
-    facts.log("info", "closed the data to other users; a backup agent must be in the group of these paths", {
+    facts.log("info", "closed the data to other users; a backup agent and these paths must have this server's group", {
       paths: found.closed.join(", "),
     });
   }

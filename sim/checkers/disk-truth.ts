@@ -6,6 +6,7 @@
 import type { DiskOutcome, FileName, ServerMark } from "../../core/actor.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/disk/formats.ts";
 import { baseNameOf, LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY, logsIn } from "../../core/storage/disk/files.ts";
+import { directoryOf } from "../../core/storage/disk/kept-files.ts";
 import { marksIn } from "../../core/storage/member/history-marks.ts";
 import { intAt } from "../../core/storage/snapshot/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/log/txn-log-reader.ts";
@@ -420,9 +421,8 @@ export class DiskTruth implements Checker {
   }
 
   #syncDirectory(server: Server, directory: string): void {
-    const within = `${normalize(directory)}/`;
     for (const state of server.files.values()) {
-      if (state.isLinked || !state.parsed.name.startsWith(within)) continue;
+      if (state.isLinked || directoryOf(state.parsed.name as FileName) !== normalize(directory)) continue;
       if (!this.#oneVolume && state.parsed.isLog !== directory.startsWith("log/")) continue;
       state.isLinked = true;
       recordIfDurable(server, state);

@@ -46,10 +46,10 @@ export function withFeatures(base: Scenario): Scenario {
   return libraryPrng.chance(1, 4) ? withLibraryClients(restored, libraryPrng) : restored;
 }
 
-/** Each restart may change the passwords between secret and public ones, or lose the key. */
+/** Each restart may change the passwords between secret and public ones, or lose the key. With `{}`, only its writes vary. */
 export function withPasswords(base: Scenario): Scenario {
   const prng = new Prng(base.seed).fork("passwords");
-  if (!prng.chance(1, PASSWORDS_ONE_IN)) return base;
+  if (!prng.chance(1, PASSWORDS_ONE_IN)) return prng.chance(1, 2) ? { ...base, passwords: {} } : base;
   const publicOneIn = 2 + prng.below(5);
   return { ...base, passwords: prng.chance(1, 4) ? { publicOneIn, keyLostOneIn: 3 } : { publicOneIn } };
 }

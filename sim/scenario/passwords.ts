@@ -15,6 +15,7 @@ export function varyPasswords(
   disk: Disk,
 ): ServerConfig {
   const { passwords, calmAt } = scenario;
+  disk.variesKeyFile = passwords !== undefined;
   if (passwords === undefined || now >= calmAt) return config;
   const prng = new Prng(seed).fork("passwords");
   const happens = (oneIn: number | undefined): boolean => oneIn !== undefined && prng.chance(1, oneIn);

@@ -84,7 +84,7 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
       ({ hello, session, password, passwords }) =>
         hello.session === 0n || (session === hello.session && (
           hello.password === password || hello.password === passwords.derived || wasIssued(hello.password, hello.before) ||
-          (hello.before?.password === undefined && passwords.hasObstacle)))),
+          hello.before?.password === undefined))),
     needs("E4", "the password does not follow from the id, unless a server needs that",
       ({ password, passwords }) => password !== passwords.derived || passwords.hasObstacle || passwords.isKeyLost),
     needs("E4", "a derived password resumes only a session that has had it",

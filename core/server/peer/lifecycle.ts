@@ -101,7 +101,7 @@ export class PeerLifecycle {
       giveUpIfEmptied: (io, recheck) => giveUpIfEmptied(io, parts, this, recheck),
       onChecked: (cx, hasResumed) => {
         if (hasResumed) this.backoff.reset();
-        if (hasResumed) parts.passwords.file.rewrite(cx);
+        if (!this.files.isSuspended && this.isServing) parts.passwords.file.restore(cx);
         if (hasResumed) this.role?.onLogResumed(cx);
         if (this.phase.kind === "settling") this.#settle(cx, this.phase);
       },
@@ -189,6 +189,7 @@ export class PeerLifecycle {
     const { tree } = result;
     this.database = new Database(cx, config, result, bugs, this.#parts.sessionIdOffset);
     this.files.onRecovered(result.skipped);
+    this.#parts.passwords.isSeeded = result.hasLogs === false;
     this.#membership.onRecovered(cx, tree);
     // The election reads this server's address first, because the replaced configuration may lack it.
     this.election.viewChanged(cx);

@@ -19,7 +19,6 @@ import type { InFlight, Request } from "../../pipeline/request.ts";
 import { plantedEvents } from "../../planted/server-events.ts";
 import type { Word } from "../../protocol/words.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import { reportPasswords } from "../../session/password-messages.ts";
 import type { Epochs } from "../../storage/member/epochs.ts";
 import type { SessionPasswords } from "../../zab/passwords.ts";
 import type { RestoreRequest } from "../../zab/restore.ts";
@@ -221,7 +220,7 @@ export class Peer implements Actor, PortServer {
       waiting: withRestore(waiting, files.restored, this.config.description),
       refused: isServing ? describeRefusals(contacts.refusals.filter(({ kind }) => kind !== "protocol")) : undefined,
       acceptedLoss: this.#parts.lineage.loss,
-      passwords: isServing ? reportPasswords(this.passwords.state!, active!.role.describe().leader) : [],
+      passwords: isServing ? this.passwords.report(active!.role.describe().leader!, (id) => this.view.has(id)) : [],
       lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,
       servingSince: active?.kind === "serving" ? active.since : undefined,

@@ -1,38 +1,56 @@
 /**
  * The file `sessionKey`. It lies beside `myid`, so that neither a copy of `version-2` nor a backup has it, and a seed keeps
  * it. No failure to read or write it stops a server.
+ *
+ * The empty file `version-2/secretPasswords` tells a lost key from an upgrade. Nothing else depends on it, so its failures
+ * are ignored, and its name becomes durable with the directory's next sync.
  */
 import type { Context, FileName, Millis } from "../../actor.ts";
 import { logRefusal } from "../../base/invalid.ts";
 import { DISK_RETRY_INTERVAL } from "../../limits.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../disk/disk-runner.ts";
 import { StorageError } from "../disk/disk-runner.ts";
-import { fileIn } from "../disk/files.ts";
+import { fileIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
 import { DATA_ROOT } from "../disk/listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "../disk/small-file.ts";
 
 export const KEY_FILE: FileName = fileIn(DATA_ROOT, "sessionKey");
+export const SECRET_MARK: FileName = fileIn(SNAPSHOT_DIRECTORY, "secretPasswords");
 
 /** It has a line for each member at most. */
 const BYTES_MAX = 64 * 1024;
 
+interface Content {
+  readonly text: string;
+  readonly isSecret: boolean;
+}
+
 export class KeyFile {
-  /** The durable content, if that is known. */
+  /** The last text that was durable. */
   stored: string | undefined;
+  hasMark = false;
+  /** Why the last write has failed. */
+  failure: string | undefined;
   /** When a failed write is due to be repeated. */
   retryAt: Millis = Infinity;
   readonly #disk: DiskRunner;
-  #wanted: string | undefined;
+  #wanted: Content | undefined;
+  /** A write may have replaced {@link stored}, and has not completed. */
+  #isTouched = false;
   /** Set during a write. */
   #waiting: ((cx: Context) => void)[] | undefined;
-  #lastFailure: string | undefined;
 
   constructor(disk: DiskRunner) {
     this.#disk = disk;
   }
 
   *read(io: DiskIo): DiskJob<ReturnType<typeof smallFileText>> {
-    const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, KEY_FILE, BYTES_MAX)), BYTES_MAX);
+    const [key, mark] = yield* io.outcomes([
+      readSmallFile(io.cx, KEY_FILE, BYTES_MAX),
+      readSmallFile(io.cx, SECRET_MARK),
+    ]);
+    const text = smallFileText(key!, BYTES_MAX);
+    this.hasMark = mark!.kind === "read";
     // The last process may have been killed between the rename and the sync of the directory.
     if (typeof text === "string" && (yield* io.outcome(io.cx.syncDirectory(DATA_ROOT))).kind === "synced")
       this.stored = text;
@@ -40,22 +58,39 @@ export class KeyFile {
   }
 
   /** Writes in the background, one write at a time. */
-  store(cx: Context, text: string | undefined = this.#wanted): void {
-    this.#wanted = text;
+  store(cx: Context, content: Content | undefined = this.#wanted): void {
+    this.#wanted = content;
     this.retryAt = Infinity;
-    if (this.#waiting !== undefined || text === undefined || text === this.stored) return;
+    if (this.#waiting !== undefined || content === undefined) return;
+    if (this.#has(content.text) && content.isSecret === this.hasMark) return;
     const waiting = (this.#waiting = [] as ((cx: Context) => void)[]);
     this.#disk.run(
       cx,
-      (io) => writeSmallFile(io, KEY_FILE, text),
+      (io) => this.#write(io, content),
       (then, error) => {
         this.#waiting = undefined;
-        this.stored = error instanceof StorageError ? undefined : text;
-        if (error instanceof StorageError && text === this.#wanted) this.#onFailure(then, error);
+        if (!(error instanceof StorageError)) this.failure = undefined;
+        if (error instanceof StorageError && content.text === this.#wanted!.text) this.#onFailure(then, error);
         else this.store(then);
         for (const next of waiting) this.afterWrites(then, next);
       },
     );
+  }
+
+  #has(text: string): boolean {
+    return text === this.stored && !this.#isTouched;
+  }
+
+  *#write(io: DiskIo, { text, isSecret }: Content): DiskJob {
+    if (!this.#has(text)) {
+      this.#isTouched = true;
+      yield* writeSmallFile(io, KEY_FILE, text);
+      [this.stored, this.#isTouched] = [text, false];
+    }
+    if (isSecret === this.hasMark) return;
+    this.hasMark = isSecret;
+    if (isSecret) io.cx.append(SECRET_MARK, new Uint8Array(0));
+    yield* io.outcome(isSecret ? io.cx.sync(SECRET_MARK) : io.cx.remove(SECRET_MARK));
   }
 
   /** Calls `then` once the latest text is durable, or its write has failed. That may be at once. */
@@ -69,16 +104,27 @@ export class KeyFile {
     if (cx.now >= this.retryAt) this.store(cx);
   }
 
-  /** Another process may have removed the file. */
-  rewrite(cx: Context): void {
-    this.stored = undefined;
-    this.store(cx);
+  /** Writes the files again that another process has removed. Call it when a check has found the directories intact. */
+  restore(cx: Context): void {
+    const wanted = this.#wanted;
+    if (wanted === undefined || this.#waiting !== undefined) return;
+    this.#disk.run(
+      cx,
+      (io) => io.outcomes([KEY_FILE, SECRET_MARK].map((file) => io.cx.readAt(file, 0, 0))),
+      (then, outcomes) => {
+        if (outcomes instanceof StorageError || this.#waiting !== undefined || this.failure !== undefined) return;
+        const [lacksKey, lacksMark] = outcomes.map((one) => one.kind === "failed" && one.error === "missing");
+        if (lacksKey) this.stored = undefined;
+        if (lacksMark) this.hasMark = false;
+        this.store(then);
+      },
+    );
   }
 
   #onFailure(cx: Context, { message: failure }: StorageError): void {
     this.retryAt = cx.now + DISK_RETRY_INTERVAL;
-    if (failure !== this.#lastFailure)
+    if (failure !== this.failure)
       logRefusal(cx.facts, "warn", "the file sessionKey could not be written, and is tried again", { failure });
-    this.#lastFailure = failure;
+    this.failure = failure;
   }
 }

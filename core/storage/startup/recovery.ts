@@ -65,6 +65,8 @@ export interface Recovered {
   readonly replacedConfig?: Uint8Array | undefined;
   /** The zxids that are missing before a replayed log, within an epoch. A later digest has matched. */
   readonly gaps?: readonly { readonly from: Zxid; readonly to: Zxid }[];
+  /** False if a start has found snapshots alone, as after a seed. */
+  readonly hasLogs?: boolean;
   readonly txnsReplayed: number;
   readonly digestMismatches: number;
 }
@@ -94,7 +96,7 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS,
   yield* markComplete(io, config, files, history);
   yield* explain(UNUSABLE, removeMarkers(io, markers));
   if (!isMarked && !config.dbAutocreate) yield* syncEarlierRemoval(io);
-  return recoveredFrom(io, history);
+  return { ...recoveredFrom(io, history), hasLogs: files.logs.length > 0 };
 }
 
 /** Reads the history again, after a running server has changed it. `check` may throw, before any mark is replaced. */

@@ -1,5 +1,6 @@
 /** Takes the specification's action for each write of an epoch file, as the disk shows it. */
 import type { DiskOutcome } from "../../../core/actor.ts";
+import { DATA_ROOT } from "../../../core/storage/disk/listing.ts";
 import type { Server, State } from "../../spec/state.ts";
 import { writeAcceptedEpoch, writeCurrentEpoch } from "../../spec/storage.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
@@ -32,7 +33,7 @@ export class EpochSteps {
 
   onDiskOp(server: Server, { verb, name, otherName }: DiskRequest, { kind }: DiskOutcome): void {
     if (verb === "append" && name.endsWith("/currentEpoch.tmp")) return this.#onPreparing(server, name);
-    if (verb !== "rename" && verb !== "syncDirectory") return;
+    if ((verb !== "rename" && verb !== "syncDirectory") || name === DATA_ROOT) return;
     for (const file of FILES) {
       const key = `${server.name} ${file}`;
       const write = this.#renamed.get(key);

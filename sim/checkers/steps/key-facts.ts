@@ -1,42 +1,81 @@
-/** What has happened to the servers' files `sessionKey`, and so what the guards about passwords may allow. */
+/** What has happened to the servers' settings and files `sessionKey`, and so what the guards about passwords may allow. */
 import type { DiskOutcome } from "../../../core/actor.ts";
 import { DATA_ROOT } from "../../../core/storage/disk/listing.ts";
 import { KEY_FILE } from "../../../core/storage/member/key-file.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 
-/** The contents of one host's file. A restart may find either of the last two. */
-interface Contents {
+interface Host {
+  /** The contents of its file. A restart may find either of the last two. */
   appended?: string;
   renamed?: string | undefined;
   durable?: string | undefined;
+  /** Since its last start. */
+  hasFailedWrite?: boolean;
+  /** Its start has not found the state that it last had, and no leader has synchronized it since. */
+  lacksState?: boolean;
+  hasSetting?: boolean;
+  /** Set once it has been an obstacle: the last epoch in which it has served without being one. */
+  clearedIn?: number;
 }
 
 export class KeyFacts {
-  /** A server has run with `secretSessionPasswords=false`, or a peer that takes no key has connected. */
-  hasObstacle = false;
-  /** A write of the file has failed, or a server has led without the file that it had stored. */
+  /** A peer that takes no key has connected. */
+  hasForeignPeer = false;
+  /** A server has led without its state, and a quorum may have lacked that too. */
   isKeyLost = false;
-  readonly #contents = new DefaultMap<string, Contents>(() => ({}));
-  /** The hosts that have lost their file, and have not been synchronized by a leader since. */
-  readonly #lacking = new Set<string>();
+  readonly #hosts = new DefaultMap<string, Host>(() => ({}));
 
-  onSynced(host: string): void {
-    this.#lacking.delete(host);
+  /**
+   * Whether public passwords may be in use. A leader passes its `epoch`, because it steps down as soon as every earlier
+   * obstacle has joined it. A learner notices that only later.
+   */
+  hasObstacle(epoch?: number): boolean {
+    const isObstacle = ({ clearedIn }: Host): boolean => clearedIn !== undefined && clearedIn !== epoch;
+    return this.hasForeignPeer || [...this.#hosts.values()].some(isObstacle);
   }
 
-  onDiskOp(host: string, { verb, name, bytes }: DiskRequest, outcome: DiskOutcome): void {
-    const isDirectorySync = verb === "syncDirectory" && name === DATA_ROOT;
-    if (!isDirectorySync && !name.startsWith(KEY_FILE)) return;
-    const contents = this.#contents.of(host);
+  onStarted(name: string, hasSetting: boolean): void {
+    const host = this.#hosts.of(name);
+    host.hasSetting = hasSetting;
+    if (hasSetting) host.clearedIn = 0;
+  }
+
+  onServing(name: string, epoch: number): void {
+    const host = this.#hosts.of(name);
+    if (host.clearedIn !== undefined && !host.hasSetting && !host.hasFailedWrite) host.clearedIn = epoch;
+  }
+
+  onSynced(name: string): void {
+    this.#hosts.of(name).lacksState = false;
+  }
+
+  /** Also for a standalone server, whose quorum has no other. */
+  onLeading(name: string, isAlone: boolean): void {
+    if (!this.#hosts.of(name).lacksState) return;
+    const others = [...this.#hosts].flatMap(([other, host]) => (other === name ? [] : [host]));
+    this.isKeyLost ||= isAlone || others.some((host) => host.lacksState || host.durable === undefined);
+  }
+
+  onDiskOp(name: string, { verb, name: file, bytes, length }: DiskRequest, outcome: DiskOutcome): void {
+    const isDirectorySync = verb === "syncDirectory" && file === DATA_ROOT;
+    if (!isDirectorySync && !file.startsWith(KEY_FILE)) return;
+    const host = this.#hosts.of(name);
     const hasFailed = outcome.kind === "failed" && outcome.error !== "missing";
-    if (name === KEY_FILE) {
+    if (file === KEY_FILE) {
+      // A running server only asks whether the file is there.
+      if (length === 0) return;
       const found = outcome.kind === "read" ? String(outcome.bytes) : undefined;
-      if (hasFailed || (found !== contents.durable && found !== contents.renamed)) this.#lacking.add(host);
-    } else if (hasFailed) this.isKeyLost ||= !isDirectorySync || contents.renamed !== contents.durable;
-    else if (isDirectorySync) contents.durable = contents.renamed;
-    else if (verb === "append") contents.appended = String(bytes);
-    else if (verb === "rename") contents.renamed = contents.appended;
-    if (verb === "append") this.isKeyLost ||= this.#lacking.has(host);
+      host.lacksState ||=
+        hasFailed || host.hasFailedWrite === true || (found !== host.durable && found !== host.renamed);
+      [host.renamed, host.hasFailedWrite] = [found, false];
+    } else if (hasFailed && (!isDirectorySync || host.renamed !== host.durable))
+      [host.hasFailedWrite, host.clearedIn] = [true, 0];
+    else if (isDirectorySync) host.durable = host.renamed;
+    else if (verb === "rename") host.renamed = host.appended;
+    else if (verb === "append") {
+      host.appended = String(bytes);
+      this.onLeading(name, false);
+    }
   }
 }

@@ -57,7 +57,7 @@ export class PeerSteps {
     const { servers } = this.#steps.state;
     const [server, other] = [servers.get(end.host.name), servers.get(to)];
     // A probe that acts as a server takes no key.
-    if (server === undefined && end.port === "quorum") this.#sessions.keys.hasObstacle = true;
+    if (server === undefined && end.port === "quorum") this.#sessions.keys.hasForeignPeer = true;
     if (server === undefined || other === undefined) return undefined;
     if (end.port === "election") return electionSteps(this.#steps, server, other, isInitiator(end));
     const isLearner = isInitiator(end);

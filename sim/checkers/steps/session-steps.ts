@@ -89,12 +89,17 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
 
   onRole(host: string, role: RoleName, epoch: number): void {
     const isReadOnly = role === "readonly";
+    if (role === "leading") this.keys.onLeading(host, false);
+    if (epoch > 0 && !isReadOnly) this.keys.onServing(host, epoch);
     if (epoch === 0 && !isReadOnly) return this.onExit(host);
     this.#serving.set(host, { epoch: isReadOnly ? 0 : epoch, isReadOnly, leads: role === "leading", until: Infinity });
   }
 
   onRecovered(host: string): void {
-    this.keys.hasObstacle ||= this.#setup.serverOf(host)?.config.secretSessionPasswords === false;
+    this.keys.onStarted(host, this.#setup.serverOf(host)?.config.secretSessionPasswords === false);
+    if (!this.#setup.isStandalone(host)) return;
+    this.keys.onLeading(host, true);
+    this.keys.onServing(host, 1);
   }
 
   onSynced(host: string): void {
@@ -269,7 +274,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     };
     const passwords: Passwords = {
       derived: String(publicPassword((sessionId || hello.session) as SessionId)),
-      hasObstacle: this.keys.hasObstacle,
+      hasObstacle: this.keys.hasObstacle(leads && !found.config.reconfigEnabled ? epoch : undefined),
       isKeyLost: this.keys.isKeyLost,
       now: this.#setup.now() / MICROS_PER_MILLI,
     };

@@ -18,6 +18,8 @@ import { READ_BYTES_MAX, readTooLong } from "../../../core/read-limit.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import { describeConflict } from "../../../core/file-names.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
+import { DATA_ROOT } from "../../../core/storage/disk/listing.ts";
+import { KEY_FILE, SECRET_MARK } from "../../../core/storage/member/key-file.ts";
 import type { Survival } from "./file-image.ts";
 import { DiskFile, drawSurvival } from "./file-image.ts";
 import type { Move } from "./directory.ts";
@@ -94,6 +96,7 @@ const NOTIFY = 1;
 interface Pending {
   readonly request: DiskRequest;
   readonly number: number;
+  readonly isInstant: boolean;
   outcome: DiskOutcome;
   /** The file whose sync failed. The actor learns of the failure with the outcome. */
   failed: DiskFile | undefined;
@@ -149,6 +152,10 @@ export class Disk implements Subject {
    * all that have taken effect. The saved runs of servers replay only with the second.
    */
   directorySyncCovers: "earlier requests" | "all changes" = "earlier requests";
+  /** @internal Otherwise `sessionKey` and its mark take no time and no random numbers, so that earlier saved runs keep their timing. */
+  variesKeyFile = false;
+  /** The next sync of dataDir is for that file. */
+  #isKeyUnsynced = false;
   /** The number of the request that takes effect now. */
   #executing = 0;
   /** For the running process, on a shared disk. */
@@ -166,9 +173,10 @@ export class Disk implements Subject {
     if (this.isShared) this.#share();
     const place = this.#entryOf(request.name);
     const other = request.otherName === "" ? place : this.#entryOf(request.otherName);
+    const isInstant = !this.variesKeyFile && this.#isForKeyFile(request);
     // Operations without a completion go to the page cache.
-    const slowness = request.op === NO_OP ? 0 : this.#faults.slowness;
-    const latency = drawFrom(this.#prng, this.#latencyOf(request.verb)) + slowness;
+    const slowness = request.op === NO_OP || isInstant ? 0 : this.#faults.slowness;
+    const latency = isInstant ? 0 : drawFrom(this.#prng, this.#latencyOf(request.verb)) + slowness;
     // Operations on one file complete in order. An operation on a directory waits for earlier ones inside it.
     const ofDirectory = isDirectoryVerb(request.verb);
     const earliest = ofDirectory ? place.busyWithin : Math.max(place.busyUntil, other.busyUntil);
@@ -181,8 +189,16 @@ export class Disk implements Subject {
     const directory = ofDirectory ? place : place.parent!;
     directory.busyWithin = Math.max(directory.busyWithin, at);
     if (changesNames(request.verb)) this.namesAwaited++;
-    const pending: Pending = { request, number: ++this.#requests, outcome: NOTHING, failed: undefined };
+    const pending: Pending = { request, number: ++this.#requests, outcome: NOTHING, failed: undefined, isInstant };
     this.#agenda.schedule(at, this, EXECUTE, this.#run, pending);
+  }
+
+  #isForKeyFile({ verb, name, length }: DiskRequest): boolean {
+    if (name === SECRET_MARK) return true;
+    const isSync = this.#isKeyUnsynced && verb === "syncDirectory" && name === DATA_ROOT;
+    if (!isSync && !name.startsWith(KEY_FILE)) return false;
+    this.#isKeyUnsynced = verb === "rename" || (verb === "readAt" && length > 0 && this.file(name) !== undefined);
+    return true;
   }
 
   /** Adds a fault for `fault.times` operations. Returns the function that ends it sooner. */
@@ -271,9 +287,10 @@ export class Disk implements Subject {
       for (const [name, file] of directory.names) files.set(file, name);
     }
     this.#used = 0;
+    const instant = this.variesKeyFile ? [] : [this.file(KEY_FILE), this.file(SECRET_MARK)];
     for (const [file, name] of files) {
       const hadBeginning = survival !== undefined && name.startsWith("log.") && file.read(0, 1)[0] !== 0;
-      if (survival === undefined) file.loseProcess();
+      if (survival === undefined || (instant.includes(file) && file.isSynced)) file.loseProcess();
       else file.losePower(drawSurvival(survival, prng), prng);
       // Recovery tells damage to a log's header from a power loss by the rest of that sector.
       if (hadBeginning) file.loseHeaderSector();
@@ -357,8 +374,11 @@ export class Disk implements Subject {
       if (changesNames(request.verb)) this.namesAwaited--;
       return this.#user.diskDone(request.op, pending.outcome);
     }
-    const outcome = this.#execute(request, pending.number);
-    if (request.op !== NO_OP) {
+    const outcome = this.#execute(request, pending.number, pending.isInstant);
+    if (request.op !== NO_OP && pending.isInstant) {
+      pending.outcome = outcome;
+      this.#agenda.schedule(this.#agenda.now, this, NOTIFY, run, pending);
+    } else if (request.op !== NO_OP) {
       const at = Math.max(this.#notifyUntil, this.#agenda.now + drawFrom(this.#prng, this.#profile.notify));
       this.#notifyUntil = at;
       pending.outcome = outcome;
@@ -383,11 +403,11 @@ export class Disk implements Subject {
     return at;
   }
 
-  #execute(request: DiskRequest, number: number): DiskOutcome {
+  #execute(request: DiskRequest, number: number, isInstant: boolean): DiskOutcome {
     this.#executing = number;
     const conflict = this.#conflictOf(request, number);
     if (conflict !== undefined) return this.#refuse(request, number, conflict);
-    const fault = this.#faults.take(request);
+    const fault = isInstant ? undefined : this.#faults.take(request);
     if (fault !== undefined) this.#agenda.interference.note("disk fault", `${this.#user.name} ${keyOf(fault)}`);
     if (fault?.error === "lost") return this.#skipSync(request, number);
     if (fault?.error === "astray") return this.#misdirect(request, fault.to!);

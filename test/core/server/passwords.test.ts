@@ -115,7 +115,7 @@ describe("a standalone server", () => {
       (bench: ServerBench) => bench.write(KEY, encodeUtf8(textOf(bench.read(KEY)).replace("secret", "public"))),
     ],
     ["unreadable", (bench: ServerBench) => (bench.unreadable = KEY)],
-  ])("whose key file is %s keeps its data, ends its sessions, and issues secret passwords", (how, damage) => {
+  ])("whose key file is %s keeps its data, ends its sessions, and issues secret passwords", (_how, damage) => {
     const lines: string[] = [];
     const log = (_level: string, message: string, fields: unknown) => lines.push(message + JSON.stringify(fields));
     const bench = new ServerBench({}, { facts: { ...NO_FACTS, log } });
@@ -125,9 +125,33 @@ describe("a standalone server", () => {
     bench.restart();
     const next = new RawClient(bench);
     expect([client.resume().welcome!.timeOut, next.dataOf("/kept"), isTakenOver(next)]).toEqual([0, "data", false]);
-    if (how !== "removed") expect(isTakenOver(client)).toBe(false);
-    expect(lines.some((line) => line.includes("sessionKey is unusable"))).toBe(how !== "removed");
+    expect(isTakenOver(client)).toBe(false);
+    expect(lines.some((line) => line.includes("sessionKey is unusable"))).toBe(true);
     expect(lines.join()).not.toMatch(/[0-9a-f]{32}/);
+  });
+
+  test("that starts from a snapshot alone, as after a seed on new volumes, takes no public password", () => {
+    const bench = new ServerBench();
+    const client = new RawClient(bench);
+    bench.restart();
+    bench.pass(100);
+    for (const name of bench.names().filter((one) => !one.includes("/snapshot."))) bench.delete(name);
+    bench.restart();
+    expect([bench.state.sessions.size, isTakenOver(client), status(bench)]).toEqual([1, false, ""]);
+  });
+
+  test("that cannot replace a lost key keeps secret passwords, and warns that a restart ends the sessions", () => {
+    const bench = new ServerBench();
+    const client = new RawClient(bench);
+    bench.restart();
+    bench.delete(KEY);
+    bench.capacity = 0;
+    bench.restart();
+    expect(isTakenOver(client)).toBe(false);
+    expect(status(bench)).toMatch(/^Warning: this server cannot write the file sessionKey .* may end sessions$/);
+    bench.capacity = Infinity;
+    bench.pass(TIMEOUT);
+    expect(status(bench)).toBe("");
   });
 
   test("that cannot store its first key does not use it, and changes to it once the disk has room", () => {
@@ -167,6 +191,7 @@ describe("an ensemble", () => {
         config,
         boot: (own, chance, _run, name) => new Peer({ ...own, ...(this.withSetting.has(name) && PUBLIC) }, chance),
       });
+      for (const name of this.ensemble.names) this.ensemble.host(name).disk.variesKeyFile = true;
       this.host = new ProbeHost(this.ensemble.world);
       this.start(...running);
     }
@@ -288,6 +313,41 @@ describe("an ensemble", () => {
       members.start("server1", "server3");
       expect([members.leader, members.takeovers(client)]).toEqual(["server3", []]);
       members.resume(client, "server3");
+    });
+
+    test("keeps its sessions if the next leader has a key of its own that it could not replace", () => {
+      const members = new Members(seed, ["server1", "server2"]);
+      const client = members.open("server1");
+      const { disk } = members.ensemble.host("server3");
+      disk.put(KEY, new ServerBench().read(KEY));
+      const heal = disk.fail({ verb: "rename", name: "sessionKey", error: "denied", times: Infinity });
+      members.start();
+      expect(members.statusOf("server3")).toMatch(/^Warning: this server cannot write the file sessionKey/);
+      members.losePower();
+      heal();
+      members.start("server1", "server3");
+      expect(members.leader).toBe("server3");
+      members.resume(client, "server3");
+    });
+
+    test("keeps secret passwords if a quorum has lost the key while a member is absent", () => {
+      const members = new Members(seed);
+      const client = members.open("server1");
+      members.host.wait(100);
+      members.losePower();
+      for (const name of ["server1", "server2"]) members.ensemble.host(name).disk.put(KEY, undefined);
+      members.start("server1", "server2");
+      expect([members.takeovers(client), members.takeovers(members.open("server1"))]).toEqual([[], []]);
+    });
+
+    test("writes the key again if another process has removed it", () => {
+      const members = new Members(seed);
+      const host = members.ensemble.host("server1");
+      const before = [...host.disk.files(KEY)];
+      host.disk.removeBesideProcess([KEY]);
+      host.run(() => {});
+      members.host.wait(10_000);
+      expect([before.length, [...host.disk.files(KEY)]]).toEqual([1, before]);
     });
 
     test("keeps its sessions and takes writes if a member can never store the key", () => {

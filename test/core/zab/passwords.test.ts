@@ -1,16 +1,23 @@
 /** Session passwords beside servers that take no key: Apache's, and those of earlier releases. */
 import { expect, test } from "vitest";
-import { reportPasswords } from "../../../core/session/password-messages.ts";
 import type { PasswordState } from "../../../core/session/password-state.ts";
-import { firstState, formatState, latestState, parseState } from "../../../core/session/password-state.ts";
+import {
+  firstState,
+  formatState,
+  latestState,
+  parseState,
+  stateAfterLoss,
+} from "../../../core/session/password-state.ts";
 import { chat, LeaderBench, TICK } from "./leader-bench.ts";
 import { LearnerBench } from "./learner-bench.ts";
 import { inDiff } from "./learner-scenes.ts";
+import type { RoleBench } from "./role-bench.ts";
 import { newLeader } from "./scripted-leader.ts";
 
 const OURS = { info: { passwords: "secret" } } as const;
 const CHANGE = "the session passwords change between public and secret ones";
 const leading = (options = {}) => new LeaderBench(options).loadPasswords().lead();
+const statusOf = (bench: RoleBench) => bench.passwords.report(3, (id) => bench.view.has(id));
 const sentPasswords = (heard: string[]) => heard.filter((line) => line.startsWith("PASSWORDS")).length;
 
 test("a leader steps down before it serves a member that takes no key, and first tells the others of it", () => {
@@ -28,7 +35,7 @@ test("a leader sends no key to a member that takes none, and steps down once tha
   const old = bench.join(1);
   bench.join(2, OURS);
   expect([bench.left, sentPasswords(old.takeHeard())]).toEqual([undefined, 0]);
-  expect(reportPasswords(bench.passwords.state!)[0]).toMatch(/: server 1 runs Apache ZooKeeper or an earlier release$/);
+  expect(statusOf(bench)[0]).toMatch(/: server 1 runs Apache ZooKeeper or an earlier release$/);
   old.cut();
   const upgraded = bench.join(1, { ...OURS, until: "promised" });
   expect(bench.left).toBeUndefined();
@@ -44,6 +51,7 @@ test("a server outside the configuration keeps the passwords public until initLi
   removed.cut();
   chat(bench, 9, one);
   expect([bench.left, bench.passwords.state!.isSecret]).toEqual([undefined, false]);
+  expect(statusOf(bench)).toEqual([expect.stringMatching(/^Warning: .*: server 9 runs Apache/)]);
   chat(bench, 2, one);
   bench.pass(TICK);
   expect(bench.left).toBe(CHANGE);
@@ -57,17 +65,25 @@ test("a learner stores public passwords before the epoch of a leader that has no
   const at = (text: string) => bench.trace.findIndex((line) => line.includes(text));
   expect(at("rename data/sessionKey.tmp")).toBeGreaterThan(-1);
   expect(at("currentEpoch")).toBeGreaterThan(bench.trace.lastIndexOf("syncDirectory data"));
-  expect(reportPasswords(bench.passwords.state!, 3)[0]).toMatch(/session: server 3 runs Apache [^,]*$/);
+  expect(statusOf(bench)[0]).toMatch(/session: server 3 runs Apache [^,]*$/);
 });
 
-test("a leader continues the latest state of its own epoch and key, or any state if it has none", () => {
+test("a learner that had secret passwords does not call a downgrade safe under a leader that has no key", () => {
+  const bench = new LearnerBench().loadPasswords();
+  bench.passwords.state = stateAfterLoss("ab".repeat(32));
+  inDiff(bench, 1).say(newLeader(1));
+  expect(statusOf(bench)).toEqual([expect.stringMatching(/^Warning: .*: server 3 runs Apache/)]);
+});
+
+test("a leader continues the latest state of its own epoch, or any state if it has none", () => {
   const state = (key: string, version: number): PasswordState => ({ ...firstState(key.repeat(64), []), version });
-  const [own, later, unused, foreign] = [state("a", 1), state("a", 2), state("a", 3), state("b", 9)];
+  const [own, later, unused] = [state("a", 1), state("b", 2), state("a", 3)];
   const offers = [
     { state: unused, currentEpoch: 4 },
     { state: later, currentEpoch: 5 },
   ];
-  expect(latestState(own, 5, [...offers, { state: foreign, currentEpoch: 5 }])).toBe(later);
+  expect(latestState(own, 5, offers)).toBe(later);
+  expect(latestState(own, 0, [{ state: later, currentEpoch: 0 }])).toBe(own);
   expect(latestState(own, 6, offers)).toBe(own);
   expect(latestState(undefined, 6, offers)).toBe(later);
   expect(latestState(undefined, 6, [])).toBeUndefined();

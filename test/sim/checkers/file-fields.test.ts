@@ -57,6 +57,9 @@ const FILES: Record<string, Record<string, Source>> = {
     key: { reason: "Random. A session with another key's password would be refused, which E2 checks." },
     "passwords version obstacles checksum": by("E4", "spec/sessions"),
   },
+  secretPasswords: {
+    presence: { reason: "It matters only once a key is lost. test/core/server/passwords.test.ts checks that." },
+  },
   nextIdentity: { content: { reason: "It matters only between two histories, where H1 to H6 check the outcome." } },
   newestReplaced: { content: by("R2", "checkers/repairs") },
   nextTail: { content: KEPT },
