@@ -16,7 +16,7 @@ const LEAVES_HISTORY = /^(remove|rename|truncate) \w+\/version-2\/(log|snapshot)
 const PUBLISHES_SNAPSHOT = /^rename \S+\/snapshot\.\S+\.tmp/;
 const WRITES_NOTE = /^rename \S+\/rewriting\.tmp/;
 const OPENS_LOG = /^append \S+\/log\.\w+$/;
-const WRITES_IN_PLACE = /^(append|truncate) (?!.*(\.tmp$|[/-]log\.|\/newestLog\.|\/reached\.))/;
+const WRITES_IN_PLACE = /^(append|truncate) (?!.*(\.tmp$|[/-]log\.|\/newestLog\.|\/reached\.|\/secretPasswords$))/;
 
 interface Rule {
   readonly step: RegExp;
