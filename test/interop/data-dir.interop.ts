@@ -11,7 +11,14 @@ import { runJava } from "./support/java.ts";
 import { until } from "../support/until.ts";
 import { temporaryDirectory } from "./support/processes.ts";
 import { dumpTree, RawClient, type Session } from "./support/raw-client.ts";
-import { classPathWith, type RunningServer, type ServerKind, serverUnderTest, startServer } from "./support/servers.ts";
+import {
+  classPathWith,
+  type RunningServer,
+  type ServerKind,
+  serverUnderTest,
+  type Settings,
+  startServer,
+} from "./support/servers.ts";
 import { fullOnly, fullTest, sample } from "../support/size.ts";
 
 const OURS = serverUnderTest();
@@ -25,7 +32,12 @@ const SESSION_TIMEOUT = 60_000;
 const started: RunningServer[] = [];
 afterEach(async () => void (await Promise.all(started.splice(0).map((server) => server.kill()))));
 
-async function start(kind: ServerKind, dataDir: string, compression: string): Promise<RunningServer> {
+async function start(
+  kind: ServerKind,
+  dataDir: string,
+  compression: string,
+  settings: Settings = {},
+): Promise<RunningServer> {
   const server = await startServer(kind, {
     dataDir,
     config: {
@@ -34,6 +46,7 @@ async function start(kind: ServerKind, dataDir: string, compression: string): Pr
       // Several snapshots and logs.
       snapCount: 60,
       "snapshot.compression.method": compression,
+      ...settings,
     },
     properties: { "znode.container.checkIntervalMs": 300 },
   });
@@ -188,7 +201,9 @@ describe.each(COMPRESSIONS)("with snapshot compression %s", (compression) => {
       { writer: OURS, reader: "apache" },
     ] as const),
   )("$reader opens and extends $writer's data directory, and $writer opens it again", async ({ writer, reader }) => {
-    const first = await start(writer, temporaryDirectory("data"), compression);
+    // Apache resumes the writer's sessions, so they need public passwords, as in any return to Apache.
+    const settings = writer === "vivarium" ? { secretSessionPasswords: false } : {};
+    const first = await start(writer, temporaryDirectory("data"), compression, settings);
     const sessions = await populate(first.port);
     const written = await dump(first);
     expect(written.size).toBeGreaterThan(35);

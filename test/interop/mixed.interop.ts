@@ -6,6 +6,7 @@ import { afterEach, expect, test } from "vitest";
 import { Load, treeOf } from "../campaigns/chaos/load.ts";
 import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
+import { awaitLastElection, prepareDowngrade } from "./support/passwords.ts";
 import { RawClient } from "./support/raw-client.ts";
 import type { ServerKind } from "./support/servers.ts";
 import { expectSyncsAndRefusals } from "./support/syncs.ts";
@@ -326,8 +327,10 @@ fullTest(
     const { members } = await start([A, A, A], { apache38: true });
     load = await Load.start(ensemble!, { seed: 4 });
     for (const kind of [V, A] as const) {
+      if (kind === A) await prepareDowngrade(ensemble!, members[0]!);
       for (const member of members) {
         await ensemble!.restart(member, kind);
+        if (kind === V && member === members.at(-1)) await awaitLastElection(members);
         await verify();
       }
     }

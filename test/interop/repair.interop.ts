@@ -8,6 +8,7 @@ import { logsIn, snapshotsIn } from "../../core/storage/disk/files.ts";
 import { Load } from "../campaigns/chaos/load.ts";
 import type { Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
+import { prepareDowngrade } from "./support/passwords.ts";
 import { until } from "../support/until.ts";
 import { sample, sized } from "../support/size.ts";
 
@@ -66,6 +67,7 @@ test.each(
     await load.verify(ensemble.members);
   }
   // Apache's server opens a repaired directory, with the damaged files in it.
+  await prepareDowngrade(ensemble, ours[0]!);
   await ensemble.restart(ours[0]!, "apache");
   await ensemble.awaitServing(60_000);
   await load.compareTrees(ensemble.members);

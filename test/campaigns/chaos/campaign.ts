@@ -56,7 +56,9 @@ export const campaign: Campaign<Options> = {
       const own = last ? rounds - done : Math.floor(rounds * share);
       if (own === 0) continue;
       const servers = kinds.split("").map((letter) => (letter === "a" ? "apache" : "vivarium"));
-      const ensemble = await Ensemble.start({ ...CHAOS_ENSEMBLE, kinds: servers });
+      // Any member may come back as Apache's, which cannot check secret session passwords.
+      const config = { ...CHAOS_ENSEMBLE.config, ...(mixed && { secretSessionPasswords: false }) };
+      const ensemble = await Ensemble.start({ config, kinds: servers });
       try {
         const only = options.only === undefined ? {} : { only: options.only };
         const print = (line: string): void => console.log(line);
