@@ -279,6 +279,38 @@ describe("a session survives", () => {
     await site.serve(only);
     await owner.expectKept();
   });
+
+  posix("the removal of the files in a standalone server's dataDir, and an immediate stop", async () => {
+    const site = await running(1);
+    const [only] = site.members;
+    await until("the first snapshot is complete", () => only.log().includes("took a snapshot"));
+    const owner = await openOwner(site);
+    for (const name of fs.readdirSync(only.dataDir)) remove(path.join(only.dataDir, name));
+    expect(await only.stop()).toBe(0);
+    await site.serve(only);
+    await owner.expectKept();
+  });
+
+  posix("the removal of only the file sessionKey under a standalone server, and a restart", async () => {
+    const site = await running(1);
+    const [only] = site.members;
+    const owner = await openOwner(site);
+    remove(keyFileOf(only));
+    await site.ensemble.restart(only);
+    await owner.expectKept();
+  });
+
+  posix("a move to a standalone server, if nothing was written in the ensemble's last epoch", async () => {
+    const site = await running(2);
+    const [one, two] = site.members;
+    const owner = await openOwner(site);
+    await stop(one, two);
+    await site.serve(one, two);
+    await owner.expectKept();
+    await site.empty(two);
+    await site.relist([one], []);
+    await owner.expectKept([one]);
+  });
 });
 
 describe("the file sessionKey", () => {
@@ -325,6 +357,14 @@ describe("the file sessionKey", () => {
     await site.serve(...members);
     await site.expectServed(members, { before: 5, after: 5 });
     for (const member of members) expect(member.log()).toContain("the file sessionKey");
+  });
+
+  posix("is named by status while it can neither be read nor replaced", async () => {
+    const site = await prepare(1);
+    const [only] = site.members;
+    block(keyFileOf(only));
+    await site.serve(only);
+    expect(await vivarium("status", only.configFile)).toContain("sessionKey");
   });
 
   posix("costs no session if it is unusable on one member", async () => {
