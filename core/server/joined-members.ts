@@ -15,7 +15,6 @@ import type { MemberReport } from "../protocol/election-messages.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk/disk-runner.ts";
-import { storedCurrentEpoch } from "../storage/member/epochs.ts";
 import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/disk/files.ts";
 import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/disk/small-file.ts";
 import { logRefusal } from "../base/invalid.ts";
@@ -27,7 +26,7 @@ export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMember
  * storage/startup/completeness.ts recognizes such a directory by this file's length of one byte.
  */
 export function* forgetMembers(io: DiskIo): DiskJob {
-  if ((yield* storedCurrentEpoch(io)) > 0) yield* attempt(writeSmallFile(io, JOINED_MEMBERS, "\n"));
+  yield* attempt(writeSmallFile(io, JOINED_MEMBERS, "\n"));
 }
 
 export class JoinedMembers {

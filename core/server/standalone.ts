@@ -7,7 +7,8 @@ import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, 
 import { KeyedMap } from "../base/keyed-map.ts";
 import { Prng } from "../base/prng.ts";
 import type { SessionId } from "../base/ids.ts";
-import { epochOf, formatZxid } from "../base/zxid.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { epochOf, formatZxid, packZxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { EXIT_DATA_DIRECTORY, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import type { Reader } from "../jute/reader.ts";
@@ -29,6 +30,7 @@ import { StorageError, verifyRunning } from "../storage/disk/disk-runner.ts";
 import { resolveLeftoverRestore } from "../storage/startup/leftover-restore.ts";
 import type { Memory } from "../storage/lost-files/rewrite.ts";
 import { recover } from "../storage/startup/recovery.ts";
+import { storedCurrentEpoch } from "../storage/member/epochs.ts";
 import { Lineage } from "../storage/member/lineage-file.ts";
 import type { Recovered } from "../storage/startup/recovery.ts";
 import type { Image } from "../storage/rewrite/restore-files.ts";
@@ -171,8 +173,12 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
         yield* passwords.load(io);
         yield* resolveLeftoverRestore(io, config);
         const recovered = yield* recover(io, config, bugs);
-        yield* forgetMembers(io);
-        yield* Lineage.branch(io, recovered.lastZxid, prng);
+        const epoch = yield* storedCurrentEpoch(io);
+        if (epoch > 0) yield* forgetMembers(io);
+        // The clients of a former member have seen the beginning of its last epoch, even if that has no txn.
+        const { tree, lastZxid } = recovered;
+        if (lastZxid > 0 && epochOf(lastZxid) < epoch) tree.lastProcessedZxid = packZxid(epoch, 0);
+        yield* Lineage.branch(io, Math.max(lastZxid, tree.lastProcessedZxid) as Zxid, prng);
         return recovered;
       },
       (then, result) => this.#onRecovered(then, result),
@@ -315,7 +321,6 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
 
   /** Writes wait for the first attempt at a repair. If that fails, they are refused until a later one succeeds. */
   #onFilesChecked(cx: Context, hasResumed: boolean): void {
-    if (!this.#files.isSuspended && !this.#stopping) this.passwords.file.restore(cx);
     if (!hasResumed && this.#files.phase.kind !== "obstructed") return;
     const { log, logAndSync, role } = this.#serving!;
     if (hasResumed) {

@@ -4,6 +4,7 @@
  * injected fault or a failed disk operation that explains it (L4).
  */
 import type { DiskOutcome, Refusal } from "../../core/actor.ts";
+import { KEY_FILE } from "../../core/storage/member/key-file.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
 import type { DiskTruth } from "./disk-truth.ts";
@@ -19,6 +20,8 @@ export class Fallbacks implements Observer {
   readonly #report: ReportViolation;
   readonly #explainDigest: ExplainDigest;
   readonly #diskFailed = new Set<string>();
+  /** The servers that have written their key, and those whose key a scenario's `passwords` has then removed. */
+  readonly #keys = new Map<string, "written" | "removed">();
   #garbled = false;
 
   constructor(disks: DiskTruth, report: ReportViolation, explainDigest: ExplainDigest = () => "") {
@@ -31,12 +34,15 @@ export class Fallbacks implements Observer {
     this.#garbled ||= kind === "garble";
   }
 
-  onDiskOp(host: string, _request: DiskRequest, outcome: DiskOutcome): void {
+  onDiskOp(host: string, { name, otherName }: DiskRequest, outcome: DiskOutcome): void {
+    if (otherName === KEY_FILE) this.#keys.set(host, "written");
+    if (name === KEY_FILE && outcome.kind === "failed" && this.#keys.has(host)) this.#keys.set(host, "removed");
     if (outcome.kind === "failed" && outcome.error !== "missing") this.#diskFailed.add(host);
   }
 
   onRefused(host: string, what: Refusal, detail: string, zxid?: number): void {
     if (what === "order" || this.#garbled || this.#diskFailed.has(host) || this.#disks.mayBeDamaged(host)) return;
+    if (what === "file" && this.#keys.get(host) === "removed") return void this.#keys.set(host, "written");
     if (what !== "digest" && this.#disks.removals.open.has(host)) return;
     // A digest that differs during a replay is reported at its end, without a zxid.
     const node = what === "digest" ? this.#explainDigest(host, zxid === undefined) : "";

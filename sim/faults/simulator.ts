@@ -213,6 +213,7 @@ export class Simulator extends World implements FaultWorld {
   }
   protected override afterEvent(host: SimHost, event: Traced, request?: DiskRequest): void {
     if (event === "started") this.faultLog.started(host.name);
+    if (request !== undefined && host.disk.wasInstant) return;
     for (const fault of this.#triggers.afterEvent(host.name, event, request)) this.strike(fault);
   }
 }

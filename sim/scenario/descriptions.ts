@@ -90,7 +90,7 @@ const SCENARIO: Keys<keyof Scenario | "failure"> = {
   quorumSasl: ["Makes the servers authenticate each other with DIGEST-MD5."],
   passwords: [
     "At one start in `publicOneIn`, a server has `secretSessionPasswords=false`. At one in `keyLostOneIn`, it has lost its",
-    "file `sessionKey`. Without `passwords`, that file takes no time to write, and meets no disk errors.",
+    "file `sessionKey`. Without `passwords`, that file takes no time to write, and no trigger or `diskError` applies to it.",
   ],
   connectionTokens: ["Turns the connection throttle on, with this many tokens."],
   sizes: [

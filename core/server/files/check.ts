@@ -172,6 +172,11 @@ export class FileCheck {
   };
 
   *#check(io: DiskIo): DiskJob {
+    yield* this.#checkHistory(io);
+    yield* this.#parts.passwords.file.restore(io);
+  }
+
+  *#checkHistory(io: DiskIo): DiskJob {
     if (this.#phase.kind === "complete") yield* this.#lookForLoss(io, this.#phase);
     if (this.#phase.kind === "complete") return;
     const { kind, lost } = this.#phase;

@@ -101,7 +101,6 @@ export class PeerLifecycle {
       giveUpIfEmptied: (io, recheck) => giveUpIfEmptied(io, parts, this, recheck),
       onChecked: (cx, hasResumed) => {
         if (hasResumed) this.backoff.reset();
-        if (!this.files.isSuspended && this.isServing) parts.passwords.file.restore(cx);
         if (hasResumed) this.role?.onLogResumed(cx);
         if (this.phase.kind === "settling") this.#settle(cx, this.phase);
       },

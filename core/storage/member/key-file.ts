@@ -104,21 +104,20 @@ export class KeyFile {
     if (cx.now >= this.retryAt) this.store(cx);
   }
 
-  /** Writes the files again that another process has removed. Call it when a check has found the directories intact. */
-  restore(cx: Context): void {
-    const wanted = this.#wanted;
-    if (wanted === undefined || this.#waiting !== undefined) return;
-    this.#disk.run(
-      cx,
-      (io) => io.outcomes([KEY_FILE, SECRET_MARK].map((file) => io.cx.readAt(file, 0, 0))),
-      (then, outcomes) => {
-        if (outcomes instanceof StorageError || this.#waiting !== undefined || this.failure !== undefined) return;
-        const [lacksKey, lacksMark] = outcomes.map((one) => one.kind === "failed" && one.error === "missing");
-        if (lacksKey) this.stored = undefined;
-        if (lacksMark) this.hasMark = false;
-        this.store(then);
-      },
-    );
+  /** Writes the files again that another process has removed. For a check that has found the directories intact. */
+  *restore(io: DiskIo): DiskJob {
+    if (this.#wanted === undefined || this.#waiting !== undefined) return;
+    const outcomes = yield* io.outcomes([KEY_FILE, SECRET_MARK].map((file) => io.cx.readAt(file, 0, 0)));
+    if (this.#waiting !== undefined || this.failure !== undefined) return;
+    const [lacksKey, lacksMark] = outcomes.map((one) => one.kind === "failed" && one.error === "missing");
+    if (lacksKey) {
+      io.cx.facts.log("warn", "another process has removed the file sessionKey: writing it again");
+      this.stored = undefined;
+    }
+    if (lacksMark) this.hasMark = false;
+    this.store(io.cx);
+    // A server that stops waits for its last check.
+    while (this.#waiting !== undefined) yield* io.sleep(1);
   }
 
   #onFailure(cx: Context, { message: failure }: StorageError): void {

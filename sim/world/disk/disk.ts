@@ -154,6 +154,8 @@ export class Disk implements Subject {
   directorySyncCovers: "earlier requests" | "all changes" = "earlier requests";
   /** @internal Otherwise `sessionKey` and its mark take no time and no random numbers, so that earlier saved runs keep their timing. */
   variesKeyFile = false;
+  /** @internal The operation that has last taken effect was such a one. No trigger counts it. */
+  wasInstant = false;
   /** The next sync of dataDir is for that file. */
   #isKeyUnsynced = false;
   /** The number of the request that takes effect now. */
@@ -374,7 +376,8 @@ export class Disk implements Subject {
       if (changesNames(request.verb)) this.namesAwaited--;
       return this.#user.diskDone(request.op, pending.outcome);
     }
-    const outcome = this.#execute(request, pending.number, pending.isInstant);
+    this.wasInstant = pending.isInstant;
+    const outcome = this.#execute(request, pending.number);
     if (request.op !== NO_OP && pending.isInstant) {
       pending.outcome = outcome;
       this.#agenda.schedule(this.#agenda.now, this, NOTIFY, run, pending);
@@ -403,11 +406,11 @@ export class Disk implements Subject {
     return at;
   }
 
-  #execute(request: DiskRequest, number: number, isInstant: boolean): DiskOutcome {
+  #execute(request: DiskRequest, number: number): DiskOutcome {
     this.#executing = number;
     const conflict = this.#conflictOf(request, number);
     if (conflict !== undefined) return this.#refuse(request, number, conflict);
-    const fault = isInstant ? undefined : this.#faults.take(request);
+    const fault = this.wasInstant ? undefined : this.#faults.take(request);
     if (fault !== undefined) this.#agenda.interference.note("disk fault", `${this.#user.name} ${keyOf(fault)}`);
     if (fault?.error === "lost") return this.#skipSync(request, number);
     if (fault?.error === "astray") return this.#misdirect(request, fault.to!);
