@@ -154,7 +154,7 @@ export class Disk implements Subject {
   directorySyncCovers: "earlier requests" | "all changes" = "earlier requests";
   /** @internal Otherwise `sessionKey` and its mark take no time and no random numbers, so that earlier saved runs keep their timing. */
   variesKeyFile = false;
-  /** @internal The operation that has last taken effect was such a one. No trigger counts it. */
+  /** @internal The operation that has last taken effect was such a one. No trigger or check of recovery counts it. */
   wasInstant = false;
   /** The next sync of dataDir is for that file. */
   #isKeyUnsynced = false;
