@@ -9,8 +9,8 @@ import type { Ensemble, Member } from "./ensemble.ts";
 import { run } from "./processes.ts";
 import { RawClient } from "./raw-client.ts";
 
-export const PUBLIC_PASSWORDS = "secretSessionPasswords=false\n";
-export const MAY_DOWNGRADE = /a downgrade or a return to Apache ZooKeeper is safe/;
+const PUBLIC_PASSWORDS = "secretSessionPasswords=false\n";
+const MAY_DOWNGRADE = /a downgrade or a return to Apache ZooKeeper is safe/;
 
 /** A change of the passwords takes a session timeout. */
 const TIMEOUT = 120_000;
