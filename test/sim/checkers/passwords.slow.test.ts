@@ -4,11 +4,12 @@ import { isSamePassword, publicPassword } from "../../../core/session/password.t
 import { PasswordChange } from "../../../core/session/password-change.ts";
 import { SessionPasswords } from "../../../core/zab/passwords.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 import { scenario } from "../../../sim/index.ts";
 import { around, violationWith } from "../../support/planted-bugs.ts";
 
 const RESTARTS = findScenario("sessions-outlive-a-change-of-passwords").scenario;
-const PROBED = scenario({ probes: ["resume"] });
+const PROBED = scenario({ probes: ["resume"], failFast: true });
 
 test.each([
   [
@@ -30,7 +31,7 @@ test.each([
   [
     "never forgets an obstacle",
     "E4",
-    RESTARTS,
+    { ...RESTARTS, probes: ["resume"] },
     around(SessionPasswords, "lead", (lead, self, cx, facts, then) => {
       self.hear = () => false;
       lead(cx, { ...facts, heard: facts.heard.filter(([, obstacle]) => obstacle !== undefined) }, then);
@@ -40,7 +41,7 @@ test.each([
   [
     "does not take a lost key from its learners",
     "E2",
-    { ...RESTARTS, passwords: { keyLostOneIn: 3 } },
+    { ...RESTARTS, passwords: { keyLostOneIn: 3 }, faults: [crashAt(500, "servers", { down: 50 })] },
     around(SessionPasswords, "lead", (lead, _self, cx, facts, then) => lead(cx, { ...facts, offers: [] }, then)),
   ],
 ])("a server that %s violates %s", (_, invariant, given, bug) => {
@@ -48,6 +49,6 @@ test.each([
     vi.restoreAllMocks();
     return violationWith(bug, { ...given, seed });
   };
-  const seed = Array.from({ length: 20 }, (_one, i) => 1 + i).find(violationOf);
+  const seed = Array.from({ length: 40 }, (_one, i) => 1 + i).find(violationOf);
   expect(seed && violationOf(seed)).toMatchObject({ invariant });
 });
