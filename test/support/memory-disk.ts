@@ -39,6 +39,8 @@ export class MemoryDisk implements EffectSink {
   #outbox: Outbox;
   /** How long an event takes. */
   protected eventTakes = 1;
+  /** Without it, a server draws its key from the system. */
+  protected randomBytes: Context["randomBytes"];
   /** Bytes that may be stored; beyond it appends fail. */
   capacity: number = Infinity;
   /** A file whose reads fail. */
@@ -75,6 +77,7 @@ export class MemoryDisk implements EffectSink {
   /** One event. */
   event<T>(body: (cx: Context) => T): T {
     this.#now += this.eventTakes;
+    this.#outbox.randomBytes = this.randomBytes;
     this.#outbox.begin(this.#now, this.#wallOrigin + this.#now);
     let result: T;
     try {

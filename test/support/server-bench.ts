@@ -4,6 +4,7 @@
  */
 import type { Actor, Address, ConnId, Context, Facts, Port } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
+import { Prng } from "../../core/base/prng.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
@@ -122,6 +123,8 @@ export class ServerBench extends MemoryDisk {
     super(options.facts ?? NO_FACTS);
     this.config = { ...DEFAULT_SERVER_CONFIG, preAllocSize: 0, ...config };
     this.#options = options;
+    const secrets = options.seed === undefined ? undefined : new Prng(options.seed).fork("secrets");
+    this.randomBytes = secrets?.bytes.bind(secrets);
     if (options.asleep !== true) this.start();
   }
 

@@ -96,7 +96,7 @@ test("the fuzzer finds a server that loses one reply in five hundred", () => {
       server.onReceived(instead(cx, "send", send as never), conn, bytes);
     },
   });
-  expect(finding(bug)).toMatch(/no answer to|where .* was next|a reply to nothing|does not decode|noticed/);
+  expect(finding(bug)).toMatch(/no (answer|reply) to|where .* was next|a reply to nothing|does not decode|noticed/);
 });
 
 test("the fuzzer finds a server that loops forever", () => {
