@@ -213,8 +213,8 @@ export class Simulator extends World implements FaultWorld {
   }
   protected override afterEvent(host: SimHost, event: Traced, request?: DiskRequest): void {
     if (event === "started") this.faultLog.started(host.name);
-    if (request !== undefined && host.disk.wasInstant) return;
-    for (const fault of this.#triggers.afterEvent(host.name, event, request)) this.strike(fault);
+    if (request?.isInstant !== true && !host.disk.isReportingInstant) this.#triggers.count(host.name, event, request);
+    for (const fault of this.#triggers.takeTriggered()) this.strike(fault);
   }
 }
 

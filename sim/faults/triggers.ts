@@ -73,11 +73,15 @@ export class Triggers implements FactListener {
     }
   }
 
-  /** Call it after each event or disk operation of a host. Returns the faults to inject now. */
-  afterEvent(host: string, event: Traced, request: DiskRequest | undefined): readonly Fault[] {
+  /** Call it after each event or disk operation of a host. */
+  count(host: string, event: Traced, request: DiskRequest | undefined): void {
     if (request !== undefined && this.#writes.waiting > 0) this.#writes.onDiskOp(host, request);
     const triggers = this.#waiting.get(host);
     if (triggers !== undefined) this.#count(host, triggers, event, request);
+  }
+
+  /** The faults to inject at the end of this event. */
+  takeTriggered(): readonly Fault[] {
     if (this.#triggered.length === 0) return NONE;
     const triggered = this.#triggered;
     this.#triggered = [];

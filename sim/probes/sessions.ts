@@ -14,7 +14,7 @@ function expectExpired(what: string, connection: ProbeConnection): void {
   connection.expectClosed(what);
 }
 
-/** Only the right password resumes a session, and only until the session is closed. A wrong one disturbs no connection. */
+/** Only the right password resumes a session, and only until the session is closed. */
 export function resume({ connect, host, prng, config, resumesAt }: ProbeContext): void {
   const first = connect().handshake({ hasReadOnly: prng.chance(1, 2) });
   const { sessionId, passwd, timeOut } = first.session;
@@ -27,7 +27,6 @@ export function resume({ connect, host, prng, config, resumesAt }: ProbeContext)
     ? passwd!.slice(0, flipped)
     : passwd!.map((byte, i) => (i === flipped ? byte ^ 1 : byte));
   expectExpired("a wrong password", connect().handshake({ sessionId, passwd: wrong }));
-  second.ping();
   // Invariant E4 decides whether the server may accept it.
   connect().handshake({ sessionId, passwd: publicPassword(sessionId) });
   const moved = host.connect(pick(prng, resumesAt)).resume(first);

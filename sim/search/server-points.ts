@@ -118,8 +118,8 @@ export class ServerPoints implements Observer {
     this.#states.set(host, host === this.#leader ? "prospective leader" : "connecting learner");
   }
 
-  onDiskOp(host: string, { verb, name }: DiskRequest): void {
-    if (!this.#isOn) return;
+  onDiskOp(host: string, { verb, name, isInstant }: DiskRequest): void {
+    if (!this.#isOn || isInstant) return;
     const file = this.#files.of(name);
     this.#pass({ host, disk: verb, name }, host, DISK_STEPS.of(verb).of(file), undefined, { verb, name: file });
   }

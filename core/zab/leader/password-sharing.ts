@@ -30,7 +30,9 @@ export class PasswordSharing {
       epoch,
       currentEpoch: epochs.current,
       offers: this.#connected.flatMap(({ offer }) => offer ?? []),
-      heard: this.#connected.map((link) => [link.id, obstacleOf(link)] as const),
+      heard: this.#connected
+        .filter((link) => view.has(link.id) || obstacleOf(link) === undefined)
+        .map((link) => [link.id, obstacleOf(link)] as const),
       earlierMembers: isNew ? [] : view.members(),
       hasSessions: state.sessions.size > 0,
     };
@@ -43,9 +45,13 @@ export class PasswordSharing {
     for (const link of this.#connected) this.onAnnounced(cx, link);
   }
 
-  /** An obstacle counts at once, before that server can refuse a client's password. */
+  /**
+   * A member's obstacle counts at once, before that server can refuse a client's password. Any other caller has to be
+   * synchronized first, so that a stray connection causes no election.
+   */
   onAnnounced(cx: Context, link: LearnerLink): void {
-    if (this.#hasChosen && obstacleOf(link) !== undefined) this.#hear(cx, link.id, obstacleOf(link));
+    const obstacle = obstacleOf(link);
+    if (this.#hasChosen && obstacle !== undefined && this.#host.view.has(link.id)) this.#hear(cx, link.id, obstacle);
   }
 
   /** An obstacle ends only now, so that the next election does not interrupt that learner's synchronization. */

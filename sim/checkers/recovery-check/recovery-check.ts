@@ -124,7 +124,7 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
         !(status.isInRepair && status.hasRecovered && window === undefined))
     )
       return;
-    if (ensemble.host(host).disk.wasInstant) return;
+    if (request.isInstant) return;
     const activity = this.#activityOf(host, status);
     const sample = (this.#sampling ??= new Sampling(
       ensemble.world.fork("recovery check"),

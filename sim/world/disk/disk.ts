@@ -68,6 +68,8 @@ export interface DiskRequest {
   readonly offset: number;
   readonly length: number;
   readonly bytes: Uint8Array | undefined;
+  /** @internal See `Disk.variesKeyFile`. No trigger, planner or check of recovery counts such an operation. */
+  readonly isInstant?: true;
 }
 
 export type DiskCopy = ReadonlyMap<string, Directory>;
@@ -96,7 +98,6 @@ const NOTIFY = 1;
 interface Pending {
   readonly request: DiskRequest;
   readonly number: number;
-  readonly isInstant: boolean;
   outcome: DiskOutcome;
   /** The file whose sync failed. The actor learns of the failure with the outcome. */
   failed: DiskFile | undefined;
@@ -154,8 +155,8 @@ export class Disk implements Subject {
   directorySyncCovers: "earlier requests" | "all changes" = "earlier requests";
   /** @internal Otherwise `sessionKey` and its mark take no time and no random numbers, so that earlier saved runs keep their timing. */
   variesKeyFile = false;
-  /** @internal The operation that has last taken effect was such a one. No trigger or check of recovery counts it. */
-  wasInstant = false;
+  /** @internal The actor is being told of such an operation. */
+  isReportingInstant = false;
   /** The next sync of dataDir is for that file. */
   #isKeyUnsynced = false;
   /** The number of the request that takes effect now. */
@@ -171,11 +172,12 @@ export class Disk implements Subject {
     this.#oneVolume = oneVolume;
   }
 
-  submit(request: DiskRequest): void {
+  submit(given: DiskRequest): void {
+    const isInstant = !this.variesKeyFile && this.#isForKeyFile(given);
+    const request: DiskRequest = isInstant ? { ...given, isInstant } : given;
     if (this.isShared) this.#share();
     const place = this.#entryOf(request.name);
     const other = request.otherName === "" ? place : this.#entryOf(request.otherName);
-    const isInstant = !this.variesKeyFile && this.#isForKeyFile(request);
     // Operations without a completion go to the page cache.
     const slowness = request.op === NO_OP || isInstant ? 0 : this.#faults.slowness;
     const latency = isInstant ? 0 : drawFrom(this.#prng, this.#latencyOf(request.verb)) + slowness;
@@ -191,7 +193,7 @@ export class Disk implements Subject {
     const directory = ofDirectory ? place : place.parent!;
     directory.busyWithin = Math.max(directory.busyWithin, at);
     if (changesNames(request.verb)) this.namesAwaited++;
-    const pending: Pending = { request, number: ++this.#requests, outcome: NOTHING, failed: undefined, isInstant };
+    const pending: Pending = { request, number: ++this.#requests, outcome: NOTHING, failed: undefined };
     this.#agenda.schedule(at, this, EXECUTE, this.#run, pending);
   }
 
@@ -374,11 +376,12 @@ export class Disk implements Subject {
       if (this.#user.paused) return this.#user.defer(this, NOTIFY, run, pending);
       if (pending.failed !== undefined) pending.failed.failureToldAt = this.#requests;
       if (changesNames(request.verb)) this.namesAwaited--;
-      return this.#user.diskDone(request.op, pending.outcome);
+      this.isReportingInstant = request.isInstant === true;
+      this.#user.diskDone(request.op, pending.outcome);
+      return void (this.isReportingInstant = false);
     }
-    this.wasInstant = pending.isInstant;
     const outcome = this.#execute(request, pending.number);
-    if (request.op !== NO_OP && pending.isInstant) {
+    if (request.op !== NO_OP && request.isInstant) {
       pending.outcome = outcome;
       this.#agenda.schedule(this.#agenda.now, this, NOTIFY, run, pending);
     } else if (request.op !== NO_OP) {
@@ -410,7 +413,7 @@ export class Disk implements Subject {
     this.#executing = number;
     const conflict = this.#conflictOf(request, number);
     if (conflict !== undefined) return this.#refuse(request, number, conflict);
-    const fault = this.wasInstant ? undefined : this.#faults.take(request);
+    const fault = request.isInstant ? undefined : this.#faults.take(request);
     if (fault !== undefined) this.#agenda.interference.note("disk fault", `${this.#user.name} ${keyOf(fault)}`);
     if (fault?.error === "lost") return this.#skipSync(request, number);
     if (fault?.error === "astray") return this.#misdirect(request, fault.to!);

@@ -67,7 +67,12 @@ function lines(text: string, before: Readonly<Record<string, string>>): Readonly
 async function run(options: Options, runner: Runner): Promise<Checked> {
   const { ops: opsWanted, seed: from, reference, subject, subjectConfig } = options;
   const profiles = PROFILES.filter(({ name }) => options.profile === undefined || name === options.profile);
-  const targets: readonly [Target, Target] = [{ kind: reference }, { kind: subject, config: subjectConfig }];
+  // Only public passwords can be compared with Apache's.
+  const config = { secretSessionPasswords: "false" };
+  const targets: readonly [Target, Target] = [
+    { kind: reference, config },
+    { kind: subject, config: { ...config, ...subjectConfig } },
+  ];
   const without = new Set(options.without);
   const explained = new Map<string, number>();
   const coverage = new Map<string, number>();

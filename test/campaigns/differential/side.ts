@@ -167,7 +167,11 @@ export class Side {
       wire.drop();
       return [this.#seen(slot, [...before, note(answer === "closed" ? "refused" : "answered")])];
     }
-    if (old !== undefined && slot.wire !== undefined) before.push(...(await this.#awaitClose(slot)));
+    // Only Apache closes the session's connection for a wrong password.
+    if (step.how !== "right") {
+      old?.drop();
+      slot.wire = undefined;
+    } else if (old !== undefined && slot.wire !== undefined) before.push(...(await this.#awaitClose(slot)));
     return [this.#seen(slot, [...before, ...this.#connected(slot, wire, answer)])];
   }
 

@@ -7,6 +7,7 @@ import {
   latestState,
   parseState,
   stateAfterLoss,
+  withObstacles,
 } from "../../../core/session/password-state.ts";
 import { chat, LeaderBench, TICK } from "./leader-bench.ts";
 import { LearnerBench } from "./learner-bench.ts";
@@ -43,8 +44,20 @@ test("a leader sends no key to a member that takes none, and steps down once tha
   expect(bench.left).toBe(CHANGE);
 });
 
-test("a server outside the configuration keeps the passwords public until initLimit after it has gone", () => {
+test("a server outside the configuration is an obstacle only once it is synchronized", () => {
   const bench = leading();
+  bench.join(8, { until: "announced" });
+  bench.join(1, OURS);
+  const stray = bench.join(9, { until: "promised" });
+  expect([bench.left, bench.passwords.state!.isSecret]).toEqual([undefined, true]);
+  stray.ack(0x1_0000_0000 as never);
+  expect(bench.left).toBe(CHANGE);
+});
+
+test("a server outside the configuration keeps the passwords public until initLimit after it has gone", () => {
+  const bench = new LeaderBench().loadPasswords();
+  bench.passwords.state = withObstacles(firstState("ab".repeat(32), []), [[9, "release"]]);
+  bench.lead();
   const removed = bench.join(9, { until: "announced" });
   const one = bench.join(1, OURS);
   chat(bench, 5, one);

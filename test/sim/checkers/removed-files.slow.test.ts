@@ -77,7 +77,7 @@ test("the checkers find bugs in the check and the repair of removed files", { ti
     "no unapplied txns": [removing("logs", [SLOW], SINGLE), patch("L2", REWRITE, "first < 0", "true")],
     "loss ignored": [
       removing("all", [], SINGLE),
-      patch("D4", CHECK, "losses.some(({ name }) => !isHostFile(name))", "false"),
+      patch("F6", CHECK, "losses.some(({ name }) => !isHostFile(name))", "false"),
     ],
     "no mark first": [
       removing("all", [], SINGLE),
