@@ -108,7 +108,8 @@ async function migrate(kind: ServerKind, source: string, nodes: number) {
     kinds: ["apache", "apache", "apache"],
     proxied: false,
     javaFlags: ["-Xmx3g"],
-    config: { preAllocSize: PRE_ALLOC_BYTES / 1024 },
+    // The election for secret passwords would add to the synchronizations of the last join.
+    config: { preAllocSize: PRE_ALLOC_BYTES / 1024, secretSessionPasswords: false },
   });
   const writers = [];
   try {
