@@ -1,4 +1,4 @@
-/** Other users of the machine cannot read a server's data, whoever wrote the files. */
+/** Other users of the machine cannot read a server's data, also if Apache or an earlier release wrote the files. */
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
