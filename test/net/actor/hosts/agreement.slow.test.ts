@@ -6,9 +6,10 @@ import { programs } from "./program.ts";
 
 const RUNS = 150;
 /** Ends the shrinking of a program that hangs, before the test's own timeout hides the counterexample. */
-const TIME_LIMIT = 85_000;
+const TIME_LIMIT = 540_000;
+const TEST_TIMEOUT = 600_000;
 
-test("both hosts keep the contract, and agree wherever it leaves no choice", async () => {
+test("both hosts keep the contract, and agree wherever it leaves no choice", { timeout: TEST_TIMEOUT }, async () => {
   const loopback = await openLoopback();
   onTestFinished(() => loopback.close());
   const kinds = new Map<string, number>();
