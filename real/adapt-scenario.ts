@@ -1,5 +1,5 @@
 /** Adapts a scenario to real servers. Its times can be stretched, or a busy machine would cause false timeouts. */
-import { FAST_ELECTION, FAST_ENSEMBLE } from "../sim/ensemble/ensemble.ts";
+import { FAST_ENSEMBLE, SIMULATED_ENSEMBLE } from "../sim/ensemble/ensemble.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { WRITTEN_INDEX } from "../sim/base/repeat.ts";
 
@@ -43,7 +43,7 @@ export function withDefaults(scenario: Scenario): Scenario {
     ...scenario,
     // Reconfiguration does not work behind the proxy; `differencesOf` tells the user.
     config: { ...FAST_ENSEMBLE, ...config, preAllocSize, reconfigEnabled: false },
-    ensemble: { ...FAST_ELECTION, ...ensemble },
+    ensemble: { ...SIMULATED_ENSEMBLE, ...ensemble },
   };
 }
 

@@ -35,8 +35,7 @@ server has files, it asks, and moves them to old.TIME. It deletes nothing.
 If it is interrupted while it moves files, it leaves seeding.unfinished in dataDir. Vivarium then refuses
 to start until you have run it again.
 
-In an ensemble, stop and empty every member first, and seed every voter before you start any. One seeded
-voter is enough only without db.autocreate=false and emptyStartNeedsAllVoters=true.
+In an ensemble, stop and empty every member first, and seed every voter before you start any.
 See ${cite("offlineRestore")}.
 ${EXIT_HELP}`;
 

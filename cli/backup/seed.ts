@@ -83,8 +83,7 @@ function nextSteps({ server }: ServeConfig): string {
 function whyEveryVoter(ensemble: EnsembleConfig, dbAutocreate: boolean): string | undefined {
   if (ensemble.peerType === "observer") return "this member is an observer, which cannot lead";
   if (!dbAutocreate) return "an empty one does not vote with db.autocreate=false";
-  if (ensemble.emptyStartNeedsAllVoters === true)
-    return "an empty one waits for all voters with emptyStartNeedsAllVoters";
+  if (ensemble.emptyStartNeedsAllVoters) return "an empty one waits for all voters";
   return undefined;
 }
 

@@ -18,13 +18,6 @@ const UNSAFE = new Map([
   ["skipACL", { value: "yes", on: "ACLs are off", off: "ACLs are checked" }],
   ["forceSync", { value: "no", on: "fsync is off", off: "writes are synced" }],
 ]);
-/** Protections that a mistyped "true" turns off. */
-const IF_FALSE = new Map([
-  [
-    "emptyStartNeedsAllVoters",
-    "the protection is off: voters that start without their volumes may serve an empty tree",
-  ],
-]);
 /** A fallback for an invalid value of these keys could be weaker than what was meant. */
 const SECURITY =
   /^(secretSessionPasswords$|ssl\.|authProvider\.|security\.|admin\.serverAddress|DigestAuthenticationProvider\.digestAlg)/;
@@ -87,11 +80,11 @@ export function applyProperty(draft: ConfigDraft, property: Property, place: str
   }
   const fatal = SECURITY.test(key) ? value !== "" : isFileKey(key) && !isIgnoredByApache(property) && !row.optional;
   if (fatal || fromProgram) return findings.add("error", `${place}: ${problem}`);
-  // Java's Boolean.parseBoolean takes anything but "true" for false.
-  const asFalse = row.kind === flag.name && !SECURITY.test(key);
+  // Java's Boolean.parseBoolean takes anything but "true" for false. A mistyped "true" must not end a protection.
+  const asFalse = row.kind === flag.name && !SECURITY.test(key) && key !== "emptyStartNeedsAllVoters";
   if (asFalse) row.apply(draft, "false", key);
-  const effect = asFalse ? ["read as false", IF_FALSE.get(key)].filter(Boolean).join(", so ") : undefined;
-  findings.add("strict", `${place}: ${problem} (${effect ?? `default: ${row.byDefault || "none"}`})`);
+  const effect = asFalse ? "read as false" : `default: ${row.byDefault || "none"}`;
+  findings.add("strict", `${place}: ${problem} (${effect})`);
 }
 
 /** An earlier start may have stored data under the misread name. */

@@ -36,7 +36,10 @@ export function scenarioOf(settings: Settings): Scenario {
   const config = { tickTime, minSessionTimeout: sessionTimeout, maxSessionTimeout: sessionTimeout };
   const syncLimit = Math.ceil((APACHE_SYNC_LIMIT * sessionTimeout) / tickTime);
   const limits = apache && { ensemble: { syncLimit, initLimit: 2 * syncLimit } };
-  return withDefaults(scenario({ name: "chaos", seed, voters: servers, config, ...limits }));
+  const adapted = withDefaults(scenario({ name: "chaos", seed, voters: servers, config, ...limits }));
+  // These servers keep their own default, or the value of a `--set`.
+  const { emptyStartNeedsAllVoters: _, ...ensemble } = adapted.ensemble;
+  return { ...adapted, ensemble };
 }
 
 /** Throws a {@link Refusal} for a `--set` that would break the run or have no effect. */

@@ -232,7 +232,7 @@ export const GUARANTEES: readonly Guarantee[] = [
       {
         id: "waits-for-data",
         title: "Voters without their data",
-        text: `A damaged or emptied voter does not count until it is repaired. If the others are no quorum, the ensemble [waits for an operator](${linkTo("lostQuorum")}), as does a standalone server with corrupt files. With \`db.autocreate=false\`, that holds for every voter without data, unless it was initialized. With \`emptyStartNeedsAllVoters\`, a voter that has never had a leader does not count until every voter runs. With \`recoverFromBestCopy\`, a first start and an accepted loss need every voter. The members also wait if the voter whose marks show the best copy finds none of its logs, or has lost its epoch files.`,
+        text: `A damaged or emptied voter does not count until it is repaired. If the others are no quorum, the ensemble [waits for an operator](${linkTo("lostQuorum")}), as does a standalone server with corrupt files. With \`db.autocreate=false\`, that holds for every voter without data, unless it was initialized. A voter that has never had a leader does not count until every voter runs, unless \`emptyStartNeedsAllVoters\` is false. With \`recoverFromBestCopy\`, a first start and an accepted loss need every voter. The members also wait if the voter whose marks show the best copy finds none of its logs, or has lost its epoch files.`,
       },
       {
         id: "ambiguous-hole",

@@ -46,7 +46,7 @@ export interface EnsembleOptions extends SimulatorOptions {
   readonly boot: (config: ServerConfig, seed: number, run: number, host: string) => Actor;
   /** Overrides of the server settings. */
   readonly config?: Partial<ServerConfig>;
-  /** Overrides of the ensemble settings. */
+  /** Overrides of the ensemble settings. Unlike on a real server, `emptyStartNeedsAllVoters` is false by default. */
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Each server's disk. Default: a fast one that never fills up. */
   readonly disk?: DiskProfile;
@@ -75,6 +75,14 @@ export const FAST_ELECTION: Partial<EnsembleConfig> = Object.freeze({
   maxNotificationInterval: 400,
   observerElectionDelay: 20,
   leaderConnectRetryDelay: 30,
+});
+/**
+ * Where a scenario's `ensemble` differs from a real server's defaults. A stored scenario or run that does not name
+ * `emptyStartNeedsAllVoters` was made without that wait, and has to replay as it did.
+ */
+export const SIMULATED_ENSEMBLE: Partial<EnsembleConfig> = Object.freeze({
+  ...FAST_ELECTION,
+  emptyStartNeedsAllVoters: false,
 });
 
 /** Configured servers on hosts of a {@link Simulator}, without clients or checkers. Call `start`, then `settle`. */
@@ -129,7 +137,7 @@ export class Ensemble {
     requireKnownOptions("config", config, SERVER_NAMES);
     requireKnownOptions("ensemble", ensemble, ENSEMBLE_NAMES);
     this.#config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...config };
-    this.#ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...ensemble, members: this.members };
+    this.#ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...SIMULATED_ENSEMBLE, ...ensemble, members: this.members };
   }
 
   /** The servers' client addresses, in order of id. */

@@ -18,7 +18,6 @@ export const SERVER_NAMES: OptionNames<ServerConfig> = namesOf(DEFAULT_SERVER_CO
 
 export const ENSEMBLE_NAMES: OptionNames<EnsembleConfig> = namesOf(DEFAULT_ENSEMBLE_CONFIG, {
   recoverFromBestCopy: true,
-  emptyStartNeedsAllVoters: true,
   leaderServes: true,
   multiAddress: true,
 });

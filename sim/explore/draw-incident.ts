@@ -77,7 +77,11 @@ export function drawIncident(
 function drawEnsembleFields(prng: Prng): Pick<Scenario, "ensemble" | "phases" | "trouble"> {
   const always: readonly PhaseName[] = ["quorum", "service", "answers"];
   return {
-    ensemble: { ...PRODUCTION_ELECTION, ...(prng.chance(1, 4) && { recoverFromBestCopy: true }) },
+    ensemble: {
+      ...PRODUCTION_ELECTION,
+      emptyStartNeedsAllVoters: true,
+      ...(prng.chance(1, 4) && { recoverFromBestCopy: true }),
+    },
     phases: PHASE_NAMES.filter((name) => always.includes(name) || prng.chance(1, 3)),
     ...(prng.chance(1, 5) && { trouble: pick(prng, TROUBLE_NAMES) }),
   };

@@ -39,6 +39,9 @@ export interface Operation extends Partial<Pick<Scenario, "config" | "ensemble" 
   readonly deposes?: true;
 }
 
+/** For the operations that begin with a server that is down. */
+const STARTS_WITH_QUORUM: Scenario["ensemble"] = { emptyStartNeedsAllVoters: false };
+
 export const OPERATIONS: Readonly<Record<string, (setup: Setup) => Operation>> = {
   diff: (setup) => ({ ...missTxns(setup), sizes: { txns: 500 } }),
   "diff-from-disk": (setup) => ({
@@ -53,7 +56,11 @@ export const OPERATIONS: Readonly<Record<string, (setup: Setup) => Operation>> =
     faults: servers.flatMap((host) => (host === leader ? [] : [crash(host, at, 10)])),
     moments: [at, at + 40],
   }),
-  join: ({ learner, at }) => ({ faults: [crash(learner, 0, at)], moments: [at, at + 10] }),
+  join: ({ learner, at }) => ({
+    ensemble: STARTS_WITH_QUORUM,
+    faults: [crash(learner, 0, at)],
+    moments: [at, at + 10],
+  }),
   trunc: isolateLeader,
   succession,
   failover: ({ prng, leader, at }) => {
@@ -203,6 +210,7 @@ function succession(setup: Setup): Operation {
   const alone = isolateLeader({ ...setup, at: at + 200 });
   return {
     ...alone,
+    ensemble: STARTS_WITH_QUORUM,
     // While the voter with the highest id is down, the next one leads.
     faults: [crash(successor, 0, at), crash(voters.at(-2)!, at + 60, 1 + prng.below(40)), ...alone.faults!],
   };

@@ -13,10 +13,10 @@ export const PROCEDURE_FROM: Millis = 400;
 /** Delays between two starts: from none to more than an election takes. */
 const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];
 
-/** The settings of the manual's samples that decide what an operator has to do. */
+/** The settings that decide what an operator has to do: no wait of empty voters, a real server's, and the production guide's. */
 export const SAMPLES = {
   none: { config: {}, ensemble: {} },
-  container: { config: {}, ensemble: { emptyStartNeedsAllVoters: true } },
+  defaults: { config: {}, ensemble: { emptyStartNeedsAllVoters: true } },
   production: { config: { dbAutocreate: false }, ensemble: { emptyStartNeedsAllVoters: true } },
 } as const;
 
@@ -37,7 +37,7 @@ export class ProcedureDraft {
 
   constructor(prng: Prng) {
     this.prng = prng;
-    this.sample = pick(prng.fork("sample"), ["none", "none", "none", "container", "production"] as const);
+    this.sample = pick(prng.fork("sample"), ["none", "defaults", "defaults", "defaults", "production"] as const);
   }
 
   rarely(of: number): boolean {

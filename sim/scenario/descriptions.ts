@@ -25,7 +25,10 @@ const SCENARIO: Keys<keyof Scenario | "failure"> = {
     "`syncLimit`.",
   ],
   config: ["Server settings, such as `tickTime`. The error for an unknown name lists the valid ones."],
-  ensemble: ["Replication settings, such as `syncLimit`."],
+  ensemble: [
+    "Replication settings, such as `syncLimit`. Unlike on a real server, `emptyStartNeedsAllVoters` is false by",
+    "default.",
+  ],
   phases: [
     "The optional checks that run after the faults heal. By default, all run except `quorum`, `aftermath` and",
     "`answers`.",

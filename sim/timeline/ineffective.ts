@@ -1,7 +1,7 @@
 /** Describes the values in a scenario that the run changes or ignores. They were always accepted, so are no errors. */
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import { FAST_ELECTION } from "../ensemble/ensemble.ts";
+import { SIMULATED_ENSEMBLE } from "../ensemble/ensemble.ts";
 import { sessionTimeoutsOf, slownessOf, tickOf } from "../scenario/bounds.ts";
 import { namesRole } from "../faults/roles.ts";
 import type { Fault } from "../faults/table.ts";
@@ -45,7 +45,7 @@ function shortTimeouts(scenario: Scenario): string[] {
   const write = slownessOf(scenario);
   if (write === 0) return [];
   const [trip, sync] = [(2 * network.latency[1]) / MICROS_PER_MILLI, disk.sync[1] / MICROS_PER_MILLI];
-  const settings = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...ensemble };
+  const settings = { ...DEFAULT_ENSEMBLE_CONFIG, ...SIMULATED_ENSEMBLE, ...ensemble };
   const { initLimit, syncLimit, electionConnectTimeout } = settings;
   const [least, most] = sessionTimeoutsOf(scenario);
   const session = Math.max(least, Math.min(most, ...clients.map(({ sessionTimeout }) => sessionTimeout)));

@@ -181,7 +181,8 @@ function describeFirstStart(facts: WaitFacts): string[] {
     return [
       'Only if this ensemble never had data, create the empty file "initialize" in the dataDir of every voter, and then start or restart every voter',
     ];
-  return absentVoters(facts).length > 0 ? ["If this ensemble never had data, start every voter"] : [];
+  if (absentVoters(facts).length === 0) return [];
+  return ["If this ensemble never had data, start every voter, or begin without the absent ones as follows"];
 }
 
 /** For the running members whose data may only lack a mount. The reason has other advice for the `explained` ones. */

@@ -171,7 +171,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
     kind: "data",
     says: "Only if no member's data is wanted",
     cause: "No running voter has data, but a member is down, or an observer has data.",
-    wayOut: `Check the mounts, and start the absent members. If only an observer has data, [restore offline](${linkTo("offlineRestore")}) from its files.`,
+    wayOut: `Check the mounts, and start the absent members. If only an observer has data, [restore offline](${linkTo("offlineRestore")}) from its files. An ensemble that never had data can begin without the absent members by \`accept-loss --empty\`.`,
     applies: (facts) => isQuorumLost(facts) && (isAnyAbsent(facts) || observerAhead(facts) !== undefined),
   },
   noData: {
