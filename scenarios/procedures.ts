@@ -42,6 +42,20 @@ const LOST_QUORUM: readonly ProcedureStep[] = [
   { op: "awaitLeader", servers: THREE, acceptLoss: true, keeps: "best" },
 ];
 
+/** `end` takes all three down. Two then serve from copies that lack three writes, before the third starts. */
+function besideOldVolumes(...end: readonly ProcedureStep[]): ProcedureStep[] {
+  return [
+    ...FIRST_HISTORY,
+    { op: "backup", servers: OTHERS },
+    { op: "write", servers: THREE, count: 3 },
+    { op: "awaitLeader", servers: THREE },
+    ...end,
+    { op: "restore", servers: OTHERS, part: "directory" },
+    ...serve(OTHERS, 1),
+    { op: "start", servers: OLD },
+  ];
+}
+
 export const PROCEDURES: readonly NamedScenario[] = [
   {
     scenario: scenario({
@@ -242,25 +256,46 @@ export const PROCEDURES: readonly NamedScenario[] = [
     scenario: scenario({
       name: "quorum-goes-back-to-old-volumes",
       about:
-        "Two members get earlier copies of their volumes. The third keeps the acknowledged writes that TRUNC cuts off.",
+        "Two members get earlier copies of their volumes. The third was killed before it had recorded its last commits, and keeps the writes that TRUNC cuts off.",
       procedure: {
         kind: "restore-files",
-        steps: [
-          ...FIRST_HISTORY,
-          { op: "backup", servers: OTHERS },
-          { op: "write", servers: THREE, count: 3 },
-          { op: "awaitLeader", servers: THREE },
-          { op: "kill", servers: THREE },
-          { op: "restore", servers: OTHERS, part: "directory" },
-          ...serve(OTHERS, 1),
-          { op: "start", servers: OLD },
-          { op: "awaitLeader", servers: THREE },
-        ],
+        steps: [...besideOldVolumes({ op: "kill", servers: THREE }), { op: "awaitLeader", servers: THREE }],
       },
     }),
     shows: ["TRUNC"],
     never: ["history set aside"],
     mutant: "other-history-deleted",
+  },
+  {
+    scenario: scenario({
+      name: "stopped-member-meets-old-volumes",
+      about: "Two members serve from earlier copies of their volumes. The third has served later writes, and waits.",
+      procedure: {
+        kind: "restore-files",
+        steps: [
+          ...besideOldVolumes({ op: "stop", servers: THREE }),
+          { op: "awaitLeader", servers: THREE, keeps: "oldest" },
+        ],
+      },
+    }),
+    shows: ["loss accepted", "history set aside"],
+    never: ["TRUNC"],
+  },
+  {
+    scenario: scenario({
+      name: "killed-member-meets-old-volumes",
+      about: "Two members serve from earlier copies. The third was killed in the epoch of its later writes, and waits.",
+      ensemble: { commitRecordInterval: 50 },
+      procedure: {
+        kind: "restore-files",
+        steps: [
+          ...besideOldVolumes({ op: "kill", servers: THREE, after: 60 }),
+          { op: "awaitLeader", servers: THREE, keeps: "oldest" },
+        ],
+      },
+    }),
+    shows: ["loss accepted", "history set aside"],
+    never: ["TRUNC"],
   },
   {
     scenario: scenario({

@@ -49,9 +49,13 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   const isForeign = copy !== undefined && (copy.ensemble !== (lineage.identity?.id ?? 0) || lineage.isGivenUp);
   const [snapshot] = historyOf(config).snapshots;
   const epoch = epochOf(Math.max(logs.at(-1)?.zxid ?? 0, snapshot?.zxid ?? 0) as Zxid);
+  const fork = copy !== undefined && !isForeign && lineage.openChoice?.kind === "fork" ? lineage.openChoice : undefined;
   // Two sides that took writes while apart have used the same zxids.
-  const mayHaveDiverged = isForeign || (copy !== undefined && epoch > epochOf(copy.zxid));
-  const after = mayHaveDiverged ? ZXID_ZERO : (named ?? survivingZxid(config));
+  const mayHaveDiverged =
+    fork === undefined
+      ? isForeign || (copy !== undefined && epoch > epochOf(copy.zxid))
+      : fork.sharedUpTo === undefined;
+  const after = mayHaveDiverged ? ZXID_ZERO : (fork?.sharedUpTo ?? named ?? survivingZxid(config));
   const { lines, damage, lastLogged } = writesAfter(config, logs, after);
   const last = Math.max(lastLogged, snapshot?.zxid ?? 0);
 
@@ -70,6 +74,8 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
       "The copy is not shown to have this member's history, so all of that may be given up. If the two sides were " +
       "once one ensemble, the writes from before they parted stay."
     );
+  else if (fork !== undefined)
+    yield `The chosen copy has this member's history only up to ${hex(after)}. This member gives up its later writes.`;
   else {
     yield `The chosen copy ends at ${hex(copy.zxid)}. This member gives up its later writes, unless the copy has received them since.`;
     yield (

@@ -14,6 +14,7 @@ import type { ServerState } from "../pipeline/state.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk/disk-runner.ts";
+import type { Commit } from "../storage/member/commits.ts";
 import type { Epochs } from "../storage/member/epochs.ts";
 import type { Origin } from "../storage/member/identity.ts";
 import type { Lineage } from "../storage/member/lineage-file.ts";
@@ -69,6 +70,8 @@ export interface RoleHost {
   readonly epochs: Epochs;
   /** The random ids of the leaders that wrote this server's history, which tell two histories apart. */
   readonly lineage: Lineage;
+  /** The last txn that this server has served, as far as it remembers. */
+  readonly lastServed?: Commit | undefined;
   readonly passwords: SessionPasswords;
   readonly disk: DiskRunner;
   readonly repair: RoleRepair;

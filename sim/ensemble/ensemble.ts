@@ -254,6 +254,7 @@ export class Ensemble {
     const { disk: serverDisk } = this.world.addHost({
       name,
       boot: (seed, run, myid) => {
+        serverDisk.variesCommitFile = this.#ensemble.commitRecordInterval !== undefined;
         const actor = options.boot(this.configOf(name, this.host(name).disk, false, myid), seed, run, name);
         this.#followPorts(name, actor);
         return actor;

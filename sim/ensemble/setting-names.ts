@@ -20,4 +20,5 @@ export const ENSEMBLE_NAMES: OptionNames<EnsembleConfig> = namesOf(DEFAULT_ENSEM
   recoverFromBestCopy: true,
   leaderServes: true,
   multiAddress: true,
+  commitRecordInterval: true,
 });

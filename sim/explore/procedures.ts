@@ -14,6 +14,9 @@ interface Result {
   readonly clones?: readonly string[];
 }
 
+/** Enough for the slowest generated disk to write a small file twice. */
+const RECORD_TIME = 100;
+
 export const PROCEDURES: Readonly<Record<string, (draft: ProcedureDraft) => Result>> = {
   seed,
   "seed-running": seedRunning,
@@ -77,6 +80,7 @@ function seedRunning(draft: ProcedureDraft): Result {
 
 /** All members, or all but one that has later writes, go back to a backup. */
 function restoreFiles(draft: ProcedureDraft): Result {
+  if (draft.prng.fork("old volumes").chance(1, 2)) return oldVolumes(draft);
   if (draft.rarely(4)) return seedBesideOldVolumes(draft);
   const servers = drawServers(draft);
   const survivors = draft.rarely(3) ? [] : [pick(draft.prng, servers)];
@@ -107,6 +111,37 @@ function restoreFiles(draft: ProcedureDraft): Result {
     draft.startInAnyOrder(servers);
     draft.awaitLeader(servers, { acceptLoss: true });
   }
+  return { servers };
+}
+
+/** A quorum goes back to copies of its volumes, and serves. A member that knows of later commits keeps them for a choice. */
+function oldVolumes(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const old = draft.shuffled(servers);
+  const current = old.splice(0, draft.rarely(2) ? 1 : servers.length >> 1);
+  const interval = pick(draft.prng, [5, 20]);
+  draft.ensemble = { commitRecordInterval: interval };
+  draft.create(servers);
+  draft.add({ op: "backup", servers: old });
+  for (let epochs = pick(draft.prng, [1, 1, 2, 3]); epochs > 0; epochs--) {
+    draft.write(servers);
+    if (epochs === 1) break;
+    draft.stop(servers);
+    draft.start(servers);
+  }
+  // A killed member knows only of the commits that it has had the time to record.
+  draft.add(draft.rarely(2) ? { op: "stop", servers } : { op: "kill", servers, after: 2 * interval + RECORD_TIME });
+  draft.add({ op: "restore", servers: old, part: "directory" });
+  for (let starts = pick(draft.prng, [1, 1, 2, 4]); starts > 0; starts--) {
+    draft.start(old);
+    if (draft.rarely(2)) draft.write(old);
+    if (starts > 1) draft.stop(old);
+  }
+  const startsTogether = draft.rarely(3);
+  if (startsTogether) draft.stop(old);
+  draft.begin();
+  draft.startInAnyOrder(startsTogether ? servers : current);
+  draft.awaitLeader(servers, draft.rarely(4) ? {} : { keeps: "oldest" });
   return { servers };
 }
 

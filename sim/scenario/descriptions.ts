@@ -27,7 +27,8 @@ const SCENARIO: Keys<keyof Scenario | "failure"> = {
   config: ["Server settings, such as `tickTime`. The error for an unknown name lists the valid ones."],
   ensemble: [
     "Replication settings, such as `syncLimit`. Unlike on a real server, `emptyStartNeedsAllVoters` is false by",
-    "default.",
+    "default. Without `commitRecordInterval`, the file `lastCommitted` takes no time to write, and no trigger or",
+    "`diskError` applies to it.",
   ],
   phases: [
     "The optional checks that run after the faults heal. By default, all run except `quorum`, `aftermath` and",

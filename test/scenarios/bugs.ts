@@ -24,6 +24,18 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     "isDamaged = «!history.isLoaded»",
     "false",
   ),
+  "stopped-member-meets-old-volumes": patch(
+    "H4",
+    "core/storage/member/commit-record.js",
+    "if («this.isUnfinished»)",
+    "false",
+  ),
+  "killed-member-meets-old-volumes": patch(
+    "H4",
+    "core/server/peer/lifecycle.js",
+    "this.files.isSuspended ? undefined : log.durableZxid",
+    "undefined",
+  ),
   "logs-mounted-late": patch("H4", "core/server/data-loss/missing-logs.js", "|| «areAwaited»", "false"),
   "empty-voters-beside-an-observer": patch("H4", "core/server/data-loss/table.js", "s.isDataOnObservers", "false"),
   "unattended-recovery-beside-an-observer": patch(

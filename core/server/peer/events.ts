@@ -104,8 +104,8 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
 
   deadline(): Millis {
     if (this.#restore.isNew) return 0;
-    const { active, election, earlyLearners, files } = this.#life;
-    let at = Math.min(election.deadline(), earlyLearners.deadline(), files.deadline());
+    const { active, election, earlyLearners, files, writesAt } = this.#life;
+    let at = Math.min(election.deadline(), earlyLearners.deadline(), files.deadline(), writesAt);
     if (active === undefined) return Math.min(at, this.#deadlineWithoutRole());
     at = Math.min(at, active.role.deadline(), this.#port.deadline(), this.#life.loss.checkAt);
     if (active.kind !== "serving") return at;
@@ -125,6 +125,7 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
     if (cx.now >= life.lookAt) life.lookForLeader(cx);
     life.earlyLearners.onDeadline(cx);
     life.files.onDeadline(cx);
+    if (cx.now >= life.writesAt) life.onWritesDue(cx);
     if (!life.isStopping) life.loss.onDeadline(cx);
     if (this.#restore.isNew) this.requestLead(cx);
     else if (life.active === undefined) this.#restore.onDeadline(cx);

@@ -43,7 +43,7 @@ import { RoleState } from "../role-state.ts";
 import type { EndedRole } from "../role-waits.ts";
 import type { PeerParts } from "./parts.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
-import { StopMark } from "./stop-mark.ts";
+import { StopWrites } from "./stop-writes.ts";
 
 /** The member as its roles and its election see it. */
 export interface PeerHosts {
@@ -71,7 +71,7 @@ export class PeerLifecycle {
   readonly #parts: PeerParts;
   readonly #membership: Membership;
   readonly #prng: Prng;
-  readonly #stopMark: StopMark;
+  readonly #stopWrites: StopWrites;
   #roleCount = 0;
   #unavailableSince: Millis = 0;
   /** A snapshot after a start shortens the next replay, and one after SNAP replaces a fuzzy snapshot. */
@@ -84,7 +84,7 @@ export class PeerLifecycle {
     this.#parts = parts;
     this.#membership = parts.membership;
     this.#prng = this.rolePrng = prng;
-    this.#stopMark = new StopMark(parts);
+    this.#stopWrites = new StopWrites(parts);
     this.hosts = createHosts(this);
     this.backoff = new ElectionBackoff(parts.ensemble, parts.config.tickTime, parts.bugs);
     this.election = new Election(this.hosts.election, prng.fork("election"), parts.bugs);
@@ -141,6 +141,11 @@ export class PeerLifecycle {
     return this.active === undefined && this.phase.kind === "looking" ? this.phase.readOnlyAt : Infinity;
   }
 
+  /** When {@link onWritesDue} is due. */
+  get writesAt(): Millis {
+    return this.isStopping ? this.#stopWrites.giveUpAt : this.#parts.commits.dueAt;
+  }
+
   #enter(next: Phase): void {
     invariant(TRANSITIONS[this.phase.kind].includes(next.kind), `${next.kind} may follow ${this.phase.kind}`);
     this.phase = next;
@@ -154,7 +159,8 @@ export class PeerLifecycle {
   }
 
   *#load(io: DiskIo): DiskJob<Recovered> {
-    const { config, epochs, lineage, passwords, repair, view } = this.#parts;
+    const { commits, config, epochs, lineage, passwords, repair, view } = this.#parts;
+    yield* commits.load(io);
     yield* passwords.load(io);
     yield* resolveLeftoverRestore(io, config);
     function* recovery(): DiskJob<Recovered> {
@@ -331,6 +337,7 @@ export class PeerLifecycle {
     tree.servedSince = packZxid(epoch, 0);
     this.recovered.onExact();
     this.#parts.recovery.apply({ does: "serve" });
+    this.#parts.commits.onServed(cx, tree.lastProcessedZxid);
     this.#parts.epochs.diskError = undefined;
     this.#membership.onServing(cx, epoch, tree);
     this.rejoin.forgetOthers(cx);
@@ -363,6 +370,7 @@ export class PeerLifecycle {
     this.lastRole = { kind: role.kind, leader: this.election.vote.leader, reason };
     this.backoff.onRoleEnded(role.kind, this.election.vote.leader, hasServed, reason === QUORUM_LOST);
     if (hasServed) {
+      this.#parts.commits.onServed(cx, this.recovered.tree.lastProcessedZxid);
       this.#unavailableSince = cx.now;
       this.loss.onUnavailable(cx);
     }
@@ -420,7 +428,7 @@ export class PeerLifecycle {
     if (!this.#finishDiskWork(cx, settling)) return;
     if (next.kind === "stop") this.files.requestLast();
     if (this.files.isPending) return next.kind === "stop" ? this.#halt(cx) : undefined;
-    if (next.kind === "stop" && !this.#finishStopMark(cx, settling)) return;
+    if (next.kind === "stop" && !this.#finishStopWrites(cx, settling)) return;
     for (const proposal of bugs.skipFastForward ? [] : unapplied) {
       if (proposal.request.zxid > durableAtEnd && bugs.logOutlivesRole) continue;
       this.beforeApply(proposal);
@@ -435,9 +443,9 @@ export class PeerLifecycle {
     this.takeRole(cx, { ...this.election.vote, leader: next.designated });
   }
 
-  #finishStopMark(cx: Context, settling: Settling): boolean {
-    if (settling.wasInstalling || this.files.restored.length > 0) return true;
-    return this.#stopMark.finish(cx, this.recovered.log.durableZxid, (then) => this.#settle(then, settling));
+  #finishStopWrites(cx: Context, { wasInstalling }: Settling): boolean {
+    if (this.files.restored.length > 0) return true;
+    return this.#stopWrites.finish(cx, this.recovered.log.durableZxid, wasInstalling !== true);
   }
 
   #settleWithoutRole(cx: Context, next: Next): void {
@@ -483,9 +491,21 @@ export class PeerLifecycle {
     else if (this.phase.kind === "settling") {
       this.phase.next = { kind: "stop" };
       this.files.requestLast();
-    } else if (this.isElecting && this.files.isEnabled) this.#settleWithoutRole(cx, { kind: "stop" });
+    } else if (this.isElecting && (this.files.isEnabled || this.#parts.commits.isUnfinished))
+      this.#settleWithoutRole(cx, { kind: "stop" });
     else if (this.#membership.isWriting) this.#isStopDue = true;
     else this.#halt(cx);
+  }
+
+  /** Records the last commit. A member that stops waits no longer for its last writes. */
+  onWritesDue(cx: Context): void {
+    if (this.isStopping) {
+      this.#stopWrites.onOverdue();
+      return this.phase.kind === "settling" ? this.#settle(cx, this.phase) : undefined;
+    }
+    const { tree, log } = this.recovered;
+    if (this.isServing) this.#parts.commits.onServed(cx, tree.lastProcessedZxid);
+    this.#parts.commits.store(cx, this.files.isSuspended ? undefined : log.durableZxid);
   }
 
   #halt(cx: Context): void {

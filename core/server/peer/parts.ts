@@ -5,6 +5,7 @@ import { invariant } from "../../invariant.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { InFlight } from "../../pipeline/request.ts";
 import type { QuorumView } from "../../quorum/view.ts";
+import { CommitRecord } from "../../storage/member/commit-record.ts";
 import { Epochs } from "../../storage/member/epochs.ts";
 import { Lineage } from "../../storage/member/lineage-file.ts";
 import { RecoveryCell } from "../../storage/member/recovery-events.ts";
@@ -24,6 +25,7 @@ export class PeerParts extends ServerParts {
   readonly recovery: RecoveryCell = new RecoveryCell();
   /** Records which leader wrote each range ("span") of zxids, to detect diverged histories. */
   readonly lineage: Lineage = new Lineage(this.recovery);
+  readonly commits: CommitRecord;
   readonly repair: Repair;
   readonly restore: Restore;
   readonly membership: Membership;
@@ -34,6 +36,7 @@ export class PeerParts extends ServerParts {
     super(config, bugs, prng, server, describe);
     this.ensemble = config.ensemble;
     this.myId = config.serverId;
+    this.commits = new CommitRecord(this.disk, this.lineage, this.ensemble);
     this.repair = new Repair(this, this.recovery);
     this.restore = new Restore(config);
     this.epochs = new Epochs(this.disk, config.description, bugs);

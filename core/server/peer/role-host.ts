@@ -10,6 +10,7 @@ import type { ServerState } from "../../pipeline/state.ts";
 import type { QuorumConfig } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../../storage/disk/disk-runner.ts";
+import type { Commit } from "../../storage/member/commits.ts";
 import type { Epochs } from "../../storage/member/epochs.ts";
 import type { Origin } from "../../storage/member/identity.ts";
 import type { Lineage } from "../../storage/member/lineage-file.ts";
@@ -76,6 +77,9 @@ export class PeerRoleHost implements RoleHost {
   }
   get isTreeFuzzy(): boolean {
     return this.#life.recovered.isFuzzy;
+  }
+  get lastServed(): Commit | undefined {
+    return this.#parts.commits.served;
   }
   get holdsBackup(): boolean {
     return this.#life.files.restored.length > 0;

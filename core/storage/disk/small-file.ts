@@ -3,6 +3,7 @@
  * content or the new, never a part. Java does not sync the directory, so a power loss can bring the old content back.
  */
 import type { Context, DiskOp, DiskOutcome, FileName } from "../../actor.ts";
+import { crc32 } from "../../base/checksums.ts";
 import { decodeUtf8, encodeUtf8 } from "../../jute/utf8.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
@@ -53,6 +54,10 @@ export class SmallFileWriter {
     this.#onFailure = onFailure;
   }
 
+  get isWriting(): boolean {
+    return this.#isWriting;
+  }
+
   /** Writes the file again if it is `lost`. */
   *rewrite(io: DiskIo, lost: ReadonlySet<FileName>): DiskJob {
     if (!lost.has(this.#file)) return;
@@ -98,4 +103,15 @@ export function smallFileText(
   if (outcome.kind !== "read") return { error: outcome.kind };
   if (outcome.bytes.length > bytesMax) return { error: `it has more than ${bytesMax} bytes` };
   return decodeUtf8(outcome.bytes, 0, outcome.bytes.length);
+}
+
+/** Appends a line with the checksum of `text`. */
+export function withChecksum(text: string): string {
+  return `${text}crc ${(crc32(encodeUtf8(text)) >>> 0).toString(16)}\n`;
+}
+
+/** Undefined unless `whole` is a text that ends with its checksum. */
+export function withoutChecksum(whole: string | { readonly error: string }): string | undefined {
+  const text = typeof whole === "string" ? whole.slice(0, whole.lastIndexOf("crc ")) : "";
+  return whole === withChecksum(text) ? text : undefined;
 }

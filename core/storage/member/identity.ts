@@ -20,8 +20,8 @@ export interface Identity {
 export interface Origin extends Identity {
   readonly spanIds: readonly number[];
   /**
-   * A quorum serves in an earlier epoch, without the last spans of this data. It counts as another ensemble until
-   * the operator chooses, so it has an id of its own, and names only those spans.
+   * A leader lacks the last spans of this data, or txns that are known to be committed. The data counts as another
+   * ensemble's until the operator chooses, so it has an id of its own, and names only the spans that the leader lacks.
    */
   readonly isFork?: boolean;
 }

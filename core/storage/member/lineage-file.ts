@@ -8,8 +8,6 @@ import type { Millis } from "../../actor.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { epochOf, nextZxid, parseZxidHex, zxidHex } from "../../base/zxid.ts";
-import { crc32 } from "../../base/checksums.ts";
-import { encodeUtf8 } from "../../jute/utf8.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { attempt, explain, StorageError } from "../disk/disk-runner.ts";
@@ -25,7 +23,7 @@ import { formatLoss, parseLoss } from "./loss-record.ts";
 import { RecoveryCell } from "./recovery-events.ts";
 import type { OpenChoice, SharedLineage, StoredState } from "./recovery-state.ts";
 import { NOTHING_STORED } from "./recovery-state.ts";
-import { readSmallFile, smallFileText, writeSmallFile } from "../disk/small-file.ts";
+import { readSmallFile, smallFileText, withChecksum, withoutChecksum, writeSmallFile } from "../disk/small-file.ts";
 import type { FileEntry } from "../../actor.ts";
 import { invariant } from "../../invariant.ts";
 
@@ -163,6 +161,11 @@ export class Lineage implements SharedLineage {
     return this.#recovery.memory.doubted?.since ?? now;
   }
 
+  /** The next election stores the choice. */
+  awaitChoice(choice: OpenChoice): void {
+    this.#recovery.apply({ does: "awaitChoice", choice });
+  }
+
   /** This server has nothing of its ensemble's history, so it begins a new ensemble. */
   forgetEnsemble(): void {
     this.#recovery.apply({ does: "forgetEnsemble" });
@@ -188,7 +191,7 @@ export class Lineage implements SharedLineage {
   *write(io: DiskIo): DiskJob {
     const text = this.#text;
     this.#written = undefined;
-    yield* explain(`${LINEAGE_FILE} cannot be written`, writeSmallFile(io, LINEAGE_FILE, `${text}${checksumOf(text)}`));
+    yield* explain(`${LINEAGE_FILE} cannot be written`, writeSmallFile(io, LINEAGE_FILE, withChecksum(text)));
     this.#written = text;
   }
 
@@ -200,8 +203,8 @@ export class Lineage implements SharedLineage {
       throw new StorageError(`${LINEAGE_FILE} cannot be read: ${outcome.detail}`, outcome.error);
     const whole = smallFileText(outcome, BYTES_MAX);
     if (whole === undefined) return false;
-    const text = typeof whole === "string" ? whole.slice(0, whole.lastIndexOf("crc ")) : "";
-    if (whole !== `${text}${checksumOf(text)}`) {
+    const text = withoutChecksum(whole);
+    if (text === undefined) {
       io.cx.facts.log("warn", "ignoring an unusable lineage file", { file: LINEAGE_FILE });
       return false;
     }
@@ -240,20 +243,19 @@ function parseStored(text: string): StoredState {
 function formatChoice(choice: OpenChoice | undefined): string {
   if (choice === undefined) return "";
   const ids = [choice.id, ...(choice.kind === "fork" ? choice.spanIds : [])];
-  return `choice ${choice.kind} ${ids.map((id) => id.toString(16)).join(" ")}\n`;
+  const sharedUpTo = choice.kind === "fork" ? choice.sharedUpTo : undefined;
+  const shared = sharedUpTo === undefined ? "" : `shared ${zxidHex(sharedUpTo)}\n`;
+  return `choice ${choice.kind} ${ids.map((id) => id.toString(16)).join(" ")}\n${shared}`;
 }
 
 function parseChoice(text: string): OpenChoice | undefined {
   const [, kind, ids] = /^choice (fork|seeded) ([0-9a-f ]+)$/m.exec(text) ?? [];
   if (ids === undefined) return undefined;
   const [id, ...spanIds] = ids.split(" ").map((hex) => Number.parseInt(hex, 16));
-  return kind === "fork" ? { kind, id: id!, spanIds } : { kind: "seeded", id: id! };
+  const sharedUpTo = parseZxidHex(/^shared (.*)$/m.exec(text)?.[1] ?? "");
+  return kind === "fork" ? { kind, id: id!, spanIds, sharedUpTo } : { kind: "seeded", id: id! };
 }
 
 export function hasEpochFiles(files: readonly FileEntry[]): boolean {
   return files.some(({ name }) => /^(accepted|current)Epoch$/.test(name));
-}
-
-function checksumOf(text: string): string {
-  return `crc ${(crc32(encodeUtf8(text)) >>> 0).toString(16)}\n`;
 }

@@ -35,11 +35,17 @@ export interface StoredState extends SharedLineage {
 
 /**
  * A wait for the operator's choice between two histories. It is stored, so that no restart makes the choice.
- * - `fork`: a quorum serves without this history's spans `spanIds`. `id` stands in for the id of its ensemble.
+ * - `fork`: a leader lacks this history's spans `spanIds`, or its committed txns after `sharedUpTo`. `id` stands in for
+ *   the id of its ensemble.
  * - `seeded`: the voter `id` was given later txns than a quorum has.
  */
 export type OpenChoice =
-  | { readonly kind: "fork"; readonly id: number; readonly spanIds: readonly number[] }
+  | {
+      readonly kind: "fork";
+      readonly id: number;
+      readonly spanIds: readonly number[];
+      readonly sharedUpTo?: Zxid | undefined;
+    }
   | { readonly kind: "seeded"; readonly id: number };
 
 /** What ends with the process. */

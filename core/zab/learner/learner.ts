@@ -333,8 +333,14 @@ export class Learner implements Role {
     const origin = theirs?.identity && originOf(theirs.identity, theirs.spans);
     if (origin && this.#host.refusesLeaderOf(origin)) return this.#leave(cx, "the leader has another ensemble's data");
     const patience = (ensemble.initLimit + ensemble.syncLimit) * config.tickTime;
-    const doubt = this.#ownHistory.whyDoubted(cx.now, this.#epoch, zxid, patience);
+    // Only members with an identity can offer the operator a choice.
+    const fork = origin && this.#ownHistory.forkUnder(this.#epoch, theirs);
+    const doubt = this.#ownHistory.whyDoubted(cx.now, this.#epoch, zxid, patience, fork !== undefined);
     if (doubt !== undefined) return this.#leave(cx, doubt);
+    if (fork !== undefined) {
+      this.#host.lineage.awaitChoice(fork);
+      return this.#leave(cx, "the leader lacks transactions that this server knows to be committed");
+    }
 
     if (type === PacketType.snap) this.#replaceHistory(cx, zxid, theirs, origin);
     else this.#continueHistory(cx, packet, theirs);

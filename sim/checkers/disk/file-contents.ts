@@ -9,6 +9,7 @@ import { Reader } from "../../../core/jute/reader.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";
 import { emptyTree } from "../../../core/storage/snapshot/empty-tree.ts";
 import { LINEAGE_FILE } from "../../../core/storage/disk/files.ts";
+import { COMMIT_FILE } from "../../../core/storage/member/commit-record.ts";
 import { intAt } from "../../../core/storage/snapshot/snapshot-body.ts";
 import { SnapshotReader } from "../../../core/storage/snapshot/snapshot-reader.ts";
 import { NO_NODE } from "../../../core/tree/data-tree.ts";
@@ -29,7 +30,8 @@ import { finding } from "../../base/finding.ts";
 /** "ZKLG", the version, and the database id. */
 const LOG_HEADER: readonly number[] = [0x5a4b4c47, 2, 0, 0];
 const LINEAGE =
-  /^(version 1\n(?:seeded \w+\n)?(?:other\n)?(?:salvaged \w+\n)?(?:awaits logs\n)?(?:choice (?:seeded \w+|fork(?: \w+)+)\n)?(?:ensemble \w+ (?:empty|data) \w+\n)?(?:loss \w+ \w+\n)?(?:span \w+ \w+ \w+\n)*)crc (\w+)\n$/;
+  /^(version 1\n(?:seeded \w+\n)?(?:other\n)?(?:salvaged \w+\n)?(?:awaits logs\n)?(?:choice (?:seeded \w+|fork(?: \w+)+)\n(?:shared \w+\n)?)?(?:ensemble \w+ (?:empty|data) \w+\n)?(?:loss \w+ \w+\n)?(?:span \w+ \w+ \w+\n)*)crc (\w+)\n$/;
+const COMMIT = /^(version 1\ncommitted (\w+) \w+\n)crc (\w+)\n$/;
 
 interface Run {
   readonly ensemble: () => Ensemble;
@@ -45,6 +47,9 @@ export class FileContents implements Observer {
   /** The first lineage that ended with each span. */
   readonly #lineages = new Map<string, string>();
   readonly #adopted = new Set<string>();
+  /** The established leaders, and the highest zxid that one of them has committed. */
+  readonly #leaders = new Set<string>();
+  #committed = 0;
   /** A server that could not write or read its list takes every voter for joined. */
   #mayPresumeJoined = false;
 
@@ -52,8 +57,18 @@ export class FileContents implements Observer {
     this.#run = run;
   }
 
+  onEstablished(host: string, _epoch: number, last: number): void {
+    this.#leaders.add(host);
+    this.onCommitted(host, last);
+  }
+
+  onCommitted(host: string, zxid: number): void {
+    if (zxid > this.#committed && this.#leaders.has(host)) this.#committed = zxid;
+  }
+
   onRole(host: string, role: RoleName, epoch: number): void {
     const { disks, recoveries, report } = this.#run;
+    if (role !== "leading") this.#leaders.delete(host);
     if (epoch === 0 || role === "readonly" || recoveries.isOff || disks.mayBeDamaged(host)) return;
     const last = disks.lastOf(host);
     const isKnown = role === "leading" && last < epoch * 2 ** 32 && disks.payloads.has(last);
@@ -92,6 +107,7 @@ export class FileContents implements Observer {
     if (epoch !== undefined && !/^\d+$/.test(text)) return "it is not a decimal number";
     if (epoch === "currentEpoch" && text !== "0") this.#adopted.add(host);
     if (name === LINEAGE_FILE) return this.#wrongInLineage(text, bytes);
+    if (name === COMMIT_FILE) return this.#wrongInCommit(host, text, bytes);
     if (name.endsWith("/joinedMembers") && !this.#mayPresumeJoined) {
       const stranger = text.match(/\d+/g)?.find((id) => !this.#adopted.has(nameOf(Number(id))));
       return stranger && finding`server ${stranger} has never adopted an epoch`;
@@ -109,9 +125,17 @@ export class FileContents implements Observer {
     if ((crc32(bytes, 0, body.length) >>> 0).toString(16) !== crc) return "its format or its checksum is wrong";
     const span = /span .*\n$/.exec(body)?.[0];
     if (span === undefined) return undefined;
-    const shared = body.replace(/^(other|(seeded|salvaged|awaits|choice|loss) .*)\n/gm, "");
+    const shared = body.replace(/^(other|(seeded|salvaged|awaits|choice|shared|loss) .*)\n/gm, "");
     if (!this.#lineages.has(span)) this.#lineages.set(span, shared);
     return this.#lineages.get(span) !== shared && "another server has a different lineage with that span";
+  }
+
+  #wrongInCommit(host: string, text: string, bytes: Uint8Array): Finding | string | false {
+    const [, body = "", hex = "", crc] = COMMIT.exec(text) ?? [];
+    if ((crc32(bytes, 0, body.length) >>> 0).toString(16) !== crc) return "its format or its checksum is wrong";
+    const zxid = Number.parseInt(hex, 16);
+    if (zxid > this.#committed) return finding`no leader has committed ${{ zxid }}`;
+    return !this.#run.disks.vouchesFor(host, zxid) && finding`${{ zxid }} is not durable there`;
   }
 
   #wrongInSnapshot(host: string, name: string, zxid: number, stored: Uint8Array): Finding | string | false | undefined {

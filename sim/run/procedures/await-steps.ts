@@ -34,15 +34,21 @@ const PATIENCE = 1500;
 
 const isChoice = (reason: string): boolean => reason.includes(`${GO_ON_FROM} the data of`);
 
-/** The command that the operator takes from what a server says, if any. */
-function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: AwaitLeader): string | undefined {
+/** The command that the operator takes from what `server` says, if any. `best` are the writes of the copy to keep. */
+function commandIn(
+  { kind, reason, command }: Waiting,
+  run: ProcedureRun,
+  step: AwaitLeader,
+  server: string,
+  best: readonly string[],
+): string | undefined {
   const { servers, acceptLoss, keeps } = step;
   if (kind === "ensemble") {
-    // The reason offers the older data first.
-    const offer = reason
-      .split(GO_ON_FROM)
-      .slice(1)
-      .at(keeps === "oldest" ? 0 : -1)!;
+    // The reason offers the older data first, but either side of one ensemble may be the fork.
+    const offers = reason.split(GO_ON_FROM).slice(1);
+    const last = best.findLast((write) => run.histories.acknowledged.has(write));
+    const hasBest = (offer: string): boolean => run.histories.bestCopy([holderOf(run, server, offer)]).includes(last!);
+    const offer = keeps === "oldest" ? (offers.find(hasBest) ?? offers[0]!) : offers.at(-1)!;
     return run.hasTwoEnsembles ? COMMAND.exec(offer)?.[0] : undefined;
   }
   if (acceptLoss !== true || !servers.every((server) => waitingOf(run, server) !== undefined)) return undefined;
@@ -60,6 +66,10 @@ function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: 
 /** The server whose data `reason` offers to go on from with `command`. */
 function offeredBy(run: ProcedureRun, server: string, reason: string, command: string): string {
   const offer = reason.split(GO_ON_FROM).find((one) => COMMAND.exec(one)?.[0] === command)!;
+  return holderOf(run, server, offer);
+}
+
+function holderOf(run: ProcedureRun, server: string, offer: string): string {
   return run.deployment.nameOf(Number(/\d+/.exec(offer)![0]), server);
 }
 
@@ -106,7 +116,8 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader, reportUnmet: R
       const waiting = waitingOf(run, server);
       // A choice of sides that a fault has interrupted leaves a wait for lost data.
       const acceptLoss = step.acceptLoss === true || commands.duringFaults;
-      const command = waiting && mayRun(waiting.kind) ? commandIn(waiting, run, { ...step, acceptLoss }) : undefined;
+      const command =
+        waiting && mayRun(waiting.kind) ? commandIn(waiting, run, { ...step, acceptLoss }, server, best) : undefined;
       return command === undefined ? [] : [[server, waiting!, command]];
     });
   while (run.waitFor(() => isSettled() || asking().length > 0) && !isSettled()) {

@@ -95,13 +95,17 @@ export class Histories {
     this.#damaged.delete(server);
   }
 
-  /** The writes of the copy with the highest zxid, as of the last {@link readDisk}. `isOldest`: of the oldest history. */
+  /**
+   * The writes of the copy with the highest zxid, as of the last {@link readDisk}. `isOldest`: of the oldest history, which
+   * has the first acknowledged write that only some copies have.
+   */
   bestCopy(servers: readonly string[], isOldest: boolean = false): readonly string[] {
-    const copies = servers.map((server) => this.#copies.get(server) ?? NO_COPY);
-    const first = [...this.acknowledged.keys()].find((write) => copies.some(({ writes }) => writes.includes(write)));
-    return copies
-      .filter(({ writes }) => !isOldest || writes.includes(first!))
-      .reduce((best, copy) => (copy.zxid > best.zxid ? copy : best), NO_COPY).writes;
+    let copies = servers.map((server) => this.#copies.get(server) ?? NO_COPY);
+    for (const write of isOldest ? this.acknowledged.keys() : []) {
+      const holders = copies.filter(({ writes }) => writes.includes(write));
+      if (holders.length > 0) copies = holders;
+    }
+    return copies.reduce((best, copy) => (copy.zxid > best.zxid ? copy : best), NO_COPY).writes;
   }
 
   /** Every acknowledged write that the disk has held is in `tree`, or in files that were kept. */

@@ -3,6 +3,7 @@ import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import type { Peer } from "../../../core/server/peer/peer.ts";
 import type { Waiting } from "../../../core/server/data-loss/wait-messages.ts";
+import { LOSS_EPOCH_JUMP } from "../../../core/storage/member/epochs.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { Simulator } from "../../faults/simulator.ts";
@@ -55,7 +56,7 @@ export class ProcedureRun {
   readonly unmounted: Readonly<Record<Volume, Map<string, Files>>> = { logs: new Map(), data: new Map() };
   /** Servers that were given snapshots or logs, and have followed no leader since. */
   readonly seeded: Set<string> = new Set();
-  /** A server has begun to lead with a seeded history, without one although writes had been acknowledged, or in an epoch that is over. */
+  /** A server has begun to lead with a seeded history, without one although writes had been acknowledged, in an epoch that is over, or without a committed txn. */
   hasTwoEnsembles = false;
   /** What each server told the operator at its last `awaitReason`. */
   readonly told: Map<string, Waiting> = new Map();
@@ -71,6 +72,8 @@ export class ProcedureRun {
   readonly report: ReportViolation;
   /** The latest epoch of the source, and of its clone. */
   readonly #latestEpochs = [0, 0];
+  /** The last txn that a serving member of each has committed. */
+  readonly #lastCommits = [0, 0];
 
   constructor(scenario: Scenario, options: RunOptions) {
     const { listeners = [], attach } = options;
@@ -86,7 +89,12 @@ export class ProcedureRun {
     this.#listeners = listeners.map((listener) => withHostNumbers(observerOf(listener), clones));
     this.truth = diskRecordOf(scenario, () => this.world);
     const origins: Observer = {
-      onEstablished: (host, epoch) => this.#onEstablished(clones.includes(host), epoch),
+      onEstablished: (host, epoch, last) => this.#onEstablished(clones.includes(host), epoch, last),
+      onCommitted: (host, zxid) => {
+        const side = Number(clones.includes(host));
+        if (this.deployment.ensemble.roles.of(host).epoch > 0)
+          this.#lastCommits[side] = Math.max(this.#lastCommits[side]!, zxid);
+      },
       onSynced: (host) => void this.seeded.delete(host),
       onRole: (host, role, epoch) => {
         if (role !== "leading" || epoch > 0) return;
@@ -124,9 +132,12 @@ export class ProcedureRun {
     world.at(scenario.calmAt, () => this.heal());
   }
 
-  #onEstablished(isClone: boolean, epoch: number): void {
+  #onEstablished(isClone: boolean, epoch: number, last: number): void {
     const latest = this.#latestEpochs[Number(isClone)]!;
-    this.hasTwoEnsembles ||= epoch <= latest;
+    // After an accepted loss the epoch jumps, and no member waits.
+    const lacksCommit = last < this.#lastCommits[Number(isClone)]! && epoch - latest < LOSS_EPOCH_JUMP / 2;
+    this.hasTwoEnsembles ||= epoch <= latest || lacksCommit;
+    this.#lastCommits[Number(isClone)] = last;
     this.lastEpoch = epoch;
     this.#latestEpochs[Number(isClone)] = Math.max(epoch, latest);
   }

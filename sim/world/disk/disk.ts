@@ -19,6 +19,7 @@ import type { Prng } from "../../../core/base/prng.ts";
 import { describeConflict } from "../../../core/file-names.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
 import { DATA_ROOT } from "../../../core/storage/disk/listing.ts";
+import { COMMIT_FILE } from "../../../core/storage/member/commit-record.ts";
 import { KEY_FILE, SECRET_MARK } from "../../../core/storage/member/key-file.ts";
 import type { Survival } from "./file-image.ts";
 import { DiskFile, drawSurvival } from "./file-image.ts";
@@ -155,8 +156,10 @@ export class Disk implements Subject {
   directorySyncCovers: "earlier requests" | "all changes" = "earlier requests";
   /** @internal Otherwise `sessionKey` and its mark take no time and no random numbers, so that earlier saved runs keep their timing. */
   variesKeyFile = false;
-  /** @internal The actor is being told of such an operation. */
-  isReportingInstant = false;
+  /** @internal The same for `lastCommitted`. */
+  variesCommitFile = false;
+  /** The instant operation of which the actor is being told. */
+  #reporting: DiskRequest | undefined;
   /** The next sync of dataDir is for that file. */
   #isKeyUnsynced = false;
   /** The number of the request that takes effect now. */
@@ -172,8 +175,14 @@ export class Disk implements Subject {
     this.#oneVolume = oneVolume;
   }
 
+  /** @internal */
+  get isReportingInstant(): boolean {
+    return this.#reporting !== undefined;
+  }
+
   submit(given: DiskRequest): void {
-    const isInstant = !this.variesKeyFile && this.#isForKeyFile(given);
+    const isInstant =
+      (!this.variesKeyFile && this.#isForKeyFile(given)) || (!this.variesCommitFile && this.#isForCommitFile(given));
     const request: DiskRequest = isInstant ? { ...given, isInstant } : given;
     if (this.isShared) this.#share();
     const place = this.#entryOf(request.name);
@@ -203,6 +212,10 @@ export class Disk implements Subject {
     if (!isSync && !name.startsWith(KEY_FILE)) return false;
     this.#isKeyUnsynced = verb === "rename" || (verb === "readAt" && length > 0 && this.file(name) !== undefined);
     return true;
+  }
+
+  #isForCommitFile({ verb, name }: DiskRequest): boolean {
+    return verb === "syncDirectory" ? this.#reporting?.otherName === COMMIT_FILE : name.startsWith(COMMIT_FILE);
   }
 
   /** Adds a fault for `fault.times` operations. Returns the function that ends it sooner. */
@@ -292,6 +305,7 @@ export class Disk implements Subject {
     }
     this.#used = 0;
     const instant = this.variesKeyFile ? [] : [this.file(KEY_FILE), this.file(SECRET_MARK)];
+    if (!this.variesCommitFile) instant.push(this.file(COMMIT_FILE));
     for (const [file, name] of files) {
       const hadBeginning = survival !== undefined && name.startsWith("log.") && file.read(0, 1)[0] !== 0;
       if (survival === undefined || (instant.includes(file) && file.isSynced)) file.loseProcess();
@@ -376,9 +390,9 @@ export class Disk implements Subject {
       if (this.#user.paused) return this.#user.defer(this, NOTIFY, run, pending);
       if (pending.failed !== undefined) pending.failed.failureToldAt = this.#requests;
       if (changesNames(request.verb)) this.namesAwaited--;
-      this.isReportingInstant = request.isInstant === true;
+      this.#reporting = request.isInstant && request;
       this.#user.diskDone(request.op, pending.outcome);
-      return void (this.isReportingInstant = false);
+      return void (this.#reporting = undefined);
     }
     const outcome = this.#execute(request, pending.number);
     if (request.op !== NO_OP && request.isInstant) {

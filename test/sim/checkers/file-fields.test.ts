@@ -41,9 +41,13 @@ const FILES: Record<string, Record<string, Source>> = {
   lineage: {
     "version crc Span.from,after": CONTENTS,
     "Span.id Identity.id": { reason: "Random. F6 compares the servers' copies." },
-    "Identity.beganEmpty,since seeded other": {
+    "Identity.beganEmpty,since seeded other shared": {
       reason: "They matter only between two histories, where H1 to H6 check the outcome.",
     },
+  },
+  lastCommitted: {
+    "version crc zxid": CONTENTS,
+    spanId: { reason: "It matters only between two histories, where H1 to H6 check the outcome." },
   },
   joinedMembers: { inventedIds: CONTENTS, missingIds: by("R4", "checkers/repairs") },
   ownMembers: { "since lists": { reason: "They choose the configuration at a start, which LoadConfig and H3 check." } },

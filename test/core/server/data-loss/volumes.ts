@@ -13,6 +13,7 @@ const SPANS = [
 const EMPTY = { accepted: 0, current: 0, last: 0, writes: [], spans: [], joined: [] };
 const OWN = { ...EMPTY, identity: { id: 0xa, beganEmpty: true, since: 1000 }, joined: [1, 2, 3] };
 const CURRENT = { ...OWN, accepted: 3, current: 3, last: LATE.zxid, writes: [EARLY, LATE], spans: SPANS };
+const SERVED = { zxid: LATE.zxid, spanId: 0x13 };
 const OLDER = { ...OWN, accepted: 1, current: 1, last: EARLY.zxid, writes: [EARLY], spans: SPANS.slice(0, 1) };
 
 function seeded({ current, last, writes }) {
@@ -30,7 +31,9 @@ function other(epoch: number, hasData: boolean) {
 const WITHOUT_RECORDS = { identity: undefined, spans: [], joined: [] };
 
 export const VOLUMES = {
-  current: CURRENT,
+  current: { ...CURRENT, served: SERVED },
+  /** It has no record of its last commit. */
+  "current and killed": CURRENT,
   /** It has been down since epoch 1, or was given an old copy of its volumes. */
   older: OLDER,
   "older in the same epoch": { ...CURRENT, last: z(3, 2), writes: [EARLY] },

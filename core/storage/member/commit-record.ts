@@ -1,0 +1,88 @@
+/**
+ * The file `version-2/lastCommitted` has the last txn that this member has both served and made durable (commits.ts). It
+ * is written in the background, and no request waits for it. A missing or torn file only means that less is known.
+ */
+import type { Context, FileName, Millis } from "../../actor.ts";
+import { logRefusal } from "../../base/invalid.ts";
+import type { Zxid } from "../../base/zxid.ts";
+import { parseZxidHex, zxidHex } from "../../base/zxid.ts";
+import type { EnsembleConfig } from "../../config.ts";
+import type { DiskIo, DiskJob, DiskRunner, StorageError } from "../disk/disk-runner.ts";
+import { fileIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
+import { readSmallFile, smallFileText, SmallFileWriter, withChecksum, withoutChecksum } from "../disk/small-file.ts";
+import type { Commit } from "./commits.ts";
+import { commitAt, hasCommit } from "./commits.ts";
+import type { SharedLineage } from "./recovery-state.ts";
+
+export const COMMIT_FILE: FileName = fileIn(SNAPSHOT_DIRECTORY, "lastCommitted");
+
+export const COMMIT_RECORD_INTERVAL: Millis = 10_000;
+const FORMAT = /^version 1\ncommitted ([0-9a-f]+) ([0-9a-f]{1,8})\n/;
+
+export class CommitRecord {
+  /** The last txn that this member has served, in this process or an earlier one. Its history may have lost it since. */
+  served: Commit | undefined;
+  /** This process has served since {@link finish} was last called. */
+  isUnfinished = false;
+  /** When {@link store} is due. */
+  dueAt: Millis = Infinity;
+  readonly #lineage: SharedLineage;
+  readonly #initialCounter: number;
+  readonly #interval: Millis;
+  readonly #writer: SmallFileWriter;
+  /** What the file should have. Undefined until this process has something to record. */
+  #wanted: string | undefined;
+  #failure: string | undefined;
+
+  constructor(disk: DiskRunner, lineage: SharedLineage, ensemble: EnsembleConfig) {
+    this.#lineage = lineage;
+    this.#initialCounter = ensemble.initialCounter;
+    this.#interval = ensemble.commitRecordInterval ?? COMMIT_RECORD_INTERVAL;
+    this.#writer = new SmallFileWriter(disk, COMMIT_FILE, () => this.#wanted!, this.#onFailure.bind(this));
+  }
+
+  *load(io: DiskIo): DiskJob {
+    const whole = smallFileText(yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE)));
+    if (whole === undefined) return;
+    const [, hex = "", id = ""] = FORMAT.exec(withoutChecksum(whole) ?? "") ?? [];
+    const zxid = parseZxidHex(hex);
+    if (zxid === undefined)
+      io.cx.facts.log("warn", "ignoring an unusable record of the last commit", { file: COMMIT_FILE });
+    else this.served = { zxid, spanId: Number.parseInt(id, 16) };
+  }
+
+  /** The member serves a tree at `applied`, or has just stopped serving it. */
+  onServed(cx: Context, applied: Zxid): void {
+    this.served = commitAt(this.#lineage.spans, applied, this.#initialCounter) ?? this.served;
+    this.isUnfinished = true;
+    this.dueAt = Math.min(this.dueAt, cx.now + this.#interval);
+  }
+
+  /** Begins a write if the record has changed. `durable` is the end of the durable log, if the files may be written. */
+  store(cx: Context, durable: Zxid | undefined): void {
+    const { spans } = this.#lineage;
+    const { served } = this;
+    this.dueAt = cx.now + this.#interval;
+    if (durable === undefined || served === undefined || !hasCommit(spans, served.zxid, served)) return;
+    // A follower can apply a txn before its own log has it, and an observer may keep no log.
+    const commit = commitAt(spans, Math.min(served.zxid, durable) as Zxid, this.#initialCounter);
+    if (commit === undefined) return;
+    this.#wanted = withChecksum(`version 1\ncommitted ${zxidHex(commit.zxid)} ${commit.spanId.toString(16)}\n`);
+    this.#writer.store(cx);
+  }
+
+  /** For a member that stops. Returns whether it may. It writes even without a change, since the file may have been removed. */
+  finish(cx: Context, durable: Zxid): boolean {
+    if (this.isUnfinished) {
+      this.isUnfinished = false;
+      this.#writer.stored = undefined;
+      this.store(cx, durable);
+    }
+    return !this.#writer.isWriting;
+  }
+
+  #onFailure(cx: Context, { message: failure }: StorageError): void {
+    if (failure !== this.#failure) logRefusal(cx.facts, "warn", "the last commit could not be recorded", { failure });
+    this.#failure = failure;
+  }
+}
