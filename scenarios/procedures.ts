@@ -256,7 +256,7 @@ export const PROCEDURES: readonly NamedScenario[] = [
     scenario: scenario({
       name: "quorum-goes-back-to-old-volumes",
       about:
-        "Two members get earlier copies of their volumes. The third was killed before it had recorded its last commits, and keeps the writes that TRUNC cuts off.",
+        "Two members get earlier volumes. The third has not recorded its last commits, and keeps what TRUNC cuts off.",
       procedure: {
         kind: "restore-files",
         steps: [...besideOldVolumes({ op: "kill", servers: THREE }), { op: "awaitLeader", servers: THREE }],

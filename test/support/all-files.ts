@@ -10,7 +10,7 @@ export const WRITES_ALL_FILES: Scenario = scenario({
   observers: 1,
   oneVolume: false,
   config: { reconfigEnabled: true, skipAcl: true, snapCount: 4, purgeInterval: 300 },
-  ensemble: { forceSnapshotSync: true },
+  ensemble: { forceSnapshotSync: true, commitRecordInterval: 100 },
   clients: [
     clientAt("server2", [
       ...creates,

@@ -186,7 +186,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       return changed(state, { stored: { identity: undefined, spans: [] } });
     case "lead": {
       const spans = withSpan(state.stored.spans, Math.max(event.last, 0) as Zxid, event.from, event.id);
-      return changed(withoutWaits(state), { stored: { spans, identity: event.identity, loss: ownLoss(state, spans) } });
+      const identity = event.identity && leadersIdentity(event.identity, state.stored.openChoice);
+      return changed(withoutWaits(state), { stored: { spans, identity, loss: ownLoss(state, spans) } });
     }
     case "doubtLeader":
       if (state.memory.doubted?.epoch === event.epoch) return state;
@@ -210,6 +211,11 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     case "serve":
       return changed(state, { memory: { hasServed: true, command: undefined, hasDroppedConfig: false } });
   }
+}
+
+/** A fork that leads keeps its id. With its ensemble's, it would take a command that names the other side for itself. */
+export function leadersIdentity(identity: Identity, choice: OpenChoice | undefined): Identity {
+  return choice?.kind === "fork" ? { ...identity, id: choice.id } : identity;
 }
 
 /** What was decided about a history ends with its spans. */
