@@ -36,7 +36,7 @@ const ORDERS = ["312", "123", "132", "213", "231", "321"];
 const KEPT: Counts = { kept: 20 };
 const LOSS_ACCEPTED = "a loss of data is accepted";
 const APACHE_FILES = ["myid", "version-2", "acceptedEpoch", "currentEpoch", "log.*", "snapshot.*"];
-const DEFAULT_SETTINGS: Settings = { "db.autocreate": true, emptyStartNeedsAllVoters: false };
+const DEFAULT_SETTINGS: Settings = { "db.autocreate": true };
 
 function prepare(size: number, settings: Settings, kind: ServerKind = "vivarium"): Promise<Deployment> {
   return Deployment.prepare(
@@ -103,7 +103,7 @@ function expectOnlyDocumentedFiles(member: Member): void {
 
 test("no sample accepts a loss by itself, and nothing in deploy/ creates the file initialize", () => {
   for (const { name, settings } of SAMPLES) {
-    expect(settings, name).toMatchObject({ emptyStartNeedsAllVoters: "true" });
+    expect(settings, name).not.toHaveProperty("emptyStartNeedsAllVoters");
     expect(settings, name).not.toHaveProperty("recoverFromBestCopy");
   }
   expect(SAMPLES.map(({ settings }) => needsInitialize(settings))).toEqual([true, false, false, true, true]);
@@ -404,7 +404,7 @@ describe("the cases in which the manual says that an empty tree is served", () =
     await site.expectServed(site.members, {});
   });
 
-  fullTest("when two of three voters are empty and run Apache, which ignores emptyStartNeedsAllVoters", async () => {
+  fullTest("when two of three voters are empty and run Apache, which waits for no third", async () => {
     const site = await prepare(3, COMPOSE, "apache");
     const [one, two] = site.members;
     await site.serve(one, two);

@@ -10,11 +10,7 @@ const OF_THE_TEST =
   /^(data(Log)?Dir|clientPort|server\.|admin\.server|metricsProvider|quorumListen|tickTime|\w+Limit$)/;
 
 function settingsOf(text: string): Settings {
-  const pairs = text
-    .replaceAll(/^#.*/gm, "")
-    .trim()
-    .split(/\s+/)
-    .map((pair) => pair.split("="));
+  const pairs = (text.replaceAll(/^#.*/gm, "").match(/\S+/g) ?? []).map((pair) => pair.split("="));
   return Object.fromEntries(pairs.filter(([key]) => !OF_THE_TEST.test(key!)));
 }
 
@@ -34,7 +30,7 @@ const [composeFile, laterVariables] = blocks("containers", "yaml").map((text) =>
 export const LATER_VARIABLES: Readonly<Record<string, string>> = laterVariables;
 export const LATER: Settings = settingsOf(laterVariables.ZOO_CFG_EXTRA);
 export const PRODUCTION: Settings = settingsOf(blocks("sampleConfig", "properties")[0]!);
-export const COMPOSE: Settings = settingsOf(composeFile["x-variables"].ZOO_CFG_EXTRA);
+export const COMPOSE: Settings = settingsOf(composeFile["x-variables"].ZOO_CFG_EXTRA ?? "");
 export const KUBERNETES: Settings = manifestsSettings();
 
 /** Whether a first startup with these settings needs the file `initialize`. */
