@@ -56,6 +56,7 @@ export const TOPICS = {
   newEnsemble: { page: "docs/operate/production.md", section: "Start a new ensemble" },
   apacheCharset: { page: "docs/operate/migration.md", section: "Paths in another charset" },
   containers: { page: "docs/operate/containers.md" },
+  restartPods: { page: "docs/operate/kubernetes-systemd.md", section: "Apply a change" },
   containerLogins: { page: "docs/operate/containers.md", section: "Logins" },
   security: { page: "docs/operate/security.md" },
   superUser: { page: "docs/operate/security.md", section: "ACLs and the super user" },

@@ -1,17 +1,27 @@
-/** deploy/: a real kube-apiserver accepts the manifests, and their containers' commands run as local processes. */
-import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+/** deploy/: Kubernetes' API server and controllers run the manifests, and their containers' commands run as local processes. */
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { readPage, sectionOf } from "../docs/pages.ts";
 import { certificate, eventually } from "../net/site.ts";
 import { fourLetterWord, freePort, Process, run, temporaryDirectory } from "./support/processes.ts";
+import { Section } from "./support/runbooks.ts";
 import { repositoryPath } from "./support/servers.ts";
 
 const directory = temporaryDirectory("deploy");
 symlinkSync(repositoryPath("dist/cli/main.js"), join(directory, "vivarium"));
 /** .ci/packages installs Kubernetes there. */
 const PATH = [directory, join(homedir(), ".cache/vivarium/kubernetes/bin"), process.env["PATH"]].join(":");
+const NAMESPACE = "coordination";
+const MANIFEST = "deploy/kubernetes/ensemble.yaml";
+const PODS = ["zookeeper-0", "zookeeper-1", "zookeeper-2"];
+/** The commands of the manual's section "Apply a change". */
+const [APPLY, PATCH, REVISIONS, EVICT] = [0, 1, 2, 3];
+
+/** That of 0.11.0, which has Kubernetes' default, a rolling update. */
+const earlierManifest = () => execFileSync("git", ["show", `ca0b44e6:${MANIFEST}`], { cwd: repositoryPath() });
 
 function start([command, ...args]: string[], env = {}) {
   const child = new Process(command!, args, { env: { PATH, ...env }, cwd: directory });
@@ -19,17 +29,29 @@ function start([command, ...args]: string[], env = {}) {
   return child;
 }
 
-/** The objects as the API server stores them, under the "restricted" pod security standard. */
-async function applyManifests() {
+/** An API server without nodes, which warns of what the "restricted" pod security standard forbids. */
+async function startCluster() {
   const [etcd, peer, port] = [
     `http://127.0.0.1:${await freePort()}`,
     `http://127.0.0.1:${await freePort()}`,
     await freePort(),
   ];
-  const pem = certificate("server.pem");
-  writeFileSync(join(directory, "tokens"), "test,test,test,system:masters\n");
+  const [pem, root] = [certificate("server.pem"), temporaryDirectory("cluster")];
+  const KUBECONFIG = join(root, "config");
+  writeFileSync(join(root, "tokens"), "test,test,test,system:masters\n");
+  const server = { server: `https://127.0.0.1:${port}`, "certificate-authority": certificate("ca.pem") };
+  writeFileSync(
+    KUBECONFIG,
+    JSON.stringify({
+      "current-context": "test",
+      clusters: [{ name: "test", cluster: server }],
+      users: [{ name: "test", user: { token: "test" } }],
+      contexts: [{ name: "test", context: { cluster: "test", user: "test", namespace: NAMESPACE } }],
+    }),
+  );
   const store = start([
     "etcd",
+    `--data-dir=${root}/etcd`,
     `--listen-client-urls=${etcd}`,
     `--advertise-client-urls=${etcd}`,
     `--listen-peer-urls=${peer}`,
@@ -41,34 +63,146 @@ async function applyManifests() {
     "--advertise-address=127.0.0.1",
     `--secure-port=${port}`,
     "--endpoint-reconciler-type=none",
-    "--token-auth-file=tokens",
+    "--disable-admission-plugins=ServiceAccount",
+    `--token-auth-file=${root}/tokens`,
     "--service-account-issuer=test",
     ...["tls-cert", "tls-private-key", "service-account-key", "service-account-signing-key"].map(
       (name) => `--${name}-file=${pem}`,
     ),
   ]);
+  const env = { PATH, KUBECONFIG, KUBECACHEDIR: join(root, "cache") };
   const kubectl = async (...args: string[]) => {
-    const access = [
-      "--kubeconfig=/dev/null",
-      `--cache-dir=${directory}`,
-      `--server=https://127.0.0.1:${port}`,
-      "--token=test",
-      `--certificate-authority=${certificate("ca.pem")}`,
-    ];
-    const { code, output } = await run("kubectl", [...access, "--namespace=default", "--warnings-as-errors", ...args], {
-      env: { PATH },
-    });
+    const { code, output } = await run("kubectl", ["--warnings-as-errors", ...args], { env });
     expect(code, output + api.output.slice(-500)).toBe(0);
     return output;
   };
   await eventually(() => kubectl("get", "--raw=/readyz"));
-  await eventually(() => kubectl("label", "namespace", "default", "pod-security.kubernetes.io/warn=restricted"));
+  await eventually(() => kubectl("create", "namespace", NAMESPACE));
+  await kubectl("label", "namespace", NAMESPACE, "pod-security.kubernetes.io/warn=restricted");
+  return { root, env, kubectl, stop: () => Promise.all([api.stop("SIGKILL"), store.stop("SIGKILL")]) };
+}
+
+/** The objects as the API server stores them. */
+async function applyManifests() {
+  const { kubectl, stop } = await startCluster();
   const { items } = JSON.parse(
     await kubectl("apply", "--validate=strict", "-o=json", "-f", repositoryPath("deploy/kubernetes")),
   );
-  await Promise.all([api.stop("SIGKILL"), store.stop("SIGKILL")]);
+  await stop();
   return Object.fromEntries(items.map((item: { kind: string }) => [item.kind, item]));
 }
+
+/** A cluster with the controllers of StatefulSets and budgets. The test reports the pods' readiness in place of a kubelet. */
+async function startControllers() {
+  const { root, env, kubectl } = await startCluster();
+  start([
+    "kube-controller-manager",
+    `--kubeconfig=${env.KUBECONFIG}`,
+    "--secure-port=0",
+    "--leader-elect=false",
+    "--controllers=statefulset,disruption",
+  ]);
+  const get = async (...names: string[]) => JSON.parse(await kubectl("get", "-o=json", ...names));
+  const section = new Section("restartPods");
+  mkdirSync(dirname(join(root, MANIFEST)), { recursive: true });
+  return {
+    kubectl,
+    /** The file that the manual's commands apply. */
+    manifest: join(root, MANIFEST),
+    step: (block: number, POD = "", flags = "") =>
+      run("sh", ["-uc", `${section.take(block).trim()} ${flags}`], { env: { ...env, POD }, cwd: root }),
+    /** Once the controller has acted on the present template and has made every pod. */
+    async pods(): Promise<{ uid: string; isCurrent: boolean }[]> {
+      let pods;
+      await eventually(async () => {
+        const { metadata, status } = await get("statefulset", "zookeeper");
+        expect(status.observedGeneration).toBe(metadata.generation);
+        pods = (await get("pod", ...PODS)).items.map(({ metadata: { uid, labels } }) => ({
+          uid,
+          isCurrent: labels["controller-revision-hash"] === status.updateRevision,
+        }));
+      });
+      return pods;
+    },
+    /** Returns once both controllers have seen it. */
+    async setReady(...ready: boolean[]) {
+      for (const [i, pod] of PODS.entries()) {
+        const conditions = [
+          { type: "Ready", status: ready[i] ? "True" : "False", lastTransitionTime: "2020-01-01T00:00:00Z" },
+        ];
+        const patch = JSON.stringify({ status: { phase: "Running", conditions } });
+        await kubectl("patch", "pod", pod, "--subresource=status", "-p", patch);
+      }
+      const count = ready.filter(Boolean).length;
+      await eventually(async () => {
+        const [set, budget] = (await get("statefulset/zookeeper", "poddisruptionbudget/zookeeper")).items;
+        expect([set.status.readyReplicas ?? 0, budget.status.currentHealthy]).toEqual([count, count]);
+      });
+    },
+  };
+}
+
+test("a change of the manifest of 0.11.0 deletes no pod, and the manual's eviction spares the quorum", async () => {
+  const { kubectl, manifest, step, pods, setReady } = await startControllers();
+  const expectRefused = async (pod: string) =>
+    expect(await step(EVICT, pod)).toEqual({
+      code: 1,
+      output: expect.stringContaining("would violate the pod's disruption budget"),
+    });
+  // A pod without a node is replaced at once, and the budget could then count its successor as evicted for minutes.
+  const evict = async (pod: string) => {
+    const setFinalizers = (finalizers: string[]) =>
+      kubectl("patch", "pod", pod, "--type=merge", "-p", JSON.stringify({ metadata: { finalizers } }));
+    await setFinalizers(["example.com/stopping"]);
+    expect(await step(EVICT, pod)).toMatchObject({ code: 0 });
+    const budget = () => kubectl("get", "poddisruptionbudget", "zookeeper", "-o=jsonpath={.status.disruptedPods}");
+    await eventually(async () => expect(await budget()).toBe(""));
+    await setFinalizers([]);
+  };
+  const current = async () => (await pods()).map(({ isCurrent }) => isCurrent);
+
+  writeFileSync(manifest, earlierManifest());
+  expect(await step(APPLY)).toMatchObject({ code: 0 });
+  const outdated = (await pods()).map(({ uid }) => ({ uid, isCurrent: false }));
+  // A rolling update would begin with the last pod.
+  await setReady(false, true, true);
+  writeFileSync(manifest, readPage(MANIFEST));
+  expect(await step(APPLY)).toMatchObject({ code: 0 });
+  expect(await pods()).toEqual(outdated);
+  await kubectl("rollout", "restart", "statefulset", "zookeeper");
+  expect(await pods()).toEqual(outdated);
+
+  await expectRefused("zookeeper-2");
+  await evict("zookeeper-0");
+  expect(await current()).toEqual([true, false, false]);
+  await expectRefused("zookeeper-1");
+  for (const pod of PODS.slice(1)) {
+    await setReady(true, true, true);
+    await evict(pod);
+    await pods();
+    await expectRefused("zookeeper-0");
+  }
+  expect(await current()).toEqual([true, true, true]);
+  const revisions = (await step(REVISIONS)).output.match(/zookeeper-\w{2,}/g)!;
+  expect(revisions).toEqual(Array(4).fill(revisions[0]));
+
+  await setReady(false, false, false);
+  await expectRefused("zookeeper-0");
+});
+
+test("a server-side apply over the manifest of 0.11.0 needs the manual's patch, and deletes no pod", async () => {
+  const { manifest, step, pods, setReady } = await startControllers();
+  const apply = () => step(APPLY, "", "--server-side");
+  writeFileSync(manifest, earlierManifest());
+  expect(await apply()).toMatchObject({ code: 0 });
+  const outdated = (await pods()).map(({ uid }) => ({ uid, isCurrent: false }));
+  await setReady(false, true, true);
+  writeFileSync(manifest, readPage(MANIFEST));
+  expect(await apply()).toEqual({ code: 1, output: expect.stringContaining("spec.updateStrategy.rollingUpdate") });
+  expect(await step(PATCH)).toMatchObject({ code: 0 });
+  expect(await apply()).toMatchObject({ code: 0 });
+  expect(await pods()).toEqual(outdated);
+});
 
 test("the Kubernetes manifests are valid, their pods form an ensemble, and probes reflect its quorum", async () => {
   const { StatefulSet, Job, NetworkPolicy } = await applyManifests();
