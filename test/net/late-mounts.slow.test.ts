@@ -30,7 +30,7 @@ const stopAll = (sites) => Promise.all(sites.map(({ server }) => server.stop()))
 
 posix.each([
   ["the sample's settings", undefined],
-  ["db.autocreate", ["emptyStartNeedsAllVoters=true"]],
+  ["db.autocreate", []],
 ])("with %s, waiting members change nothing on disks that appear just before they write", async (_, lines) => {
   const { lagging, others } = await lagAndCrash(lines);
   const disks = others.map((site) => unmount(site));

@@ -5,7 +5,7 @@ import path from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { ADMIN, eventually, leaderFirst, startAll, threeSites } from "./site.ts";
 
-const SAMPLE = ["db.autocreate=false", "emptyStartNeedsAllVoters=true"];
+const SAMPLE = ["db.autocreate=false"];
 
 /** `unmount` leaves the mount point with what was written under it. */
 interface Disk {

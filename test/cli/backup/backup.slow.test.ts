@@ -170,7 +170,7 @@ fullTest("backup restore: only a reply that proves it counts as restored or as u
 
 test("backup seed: a download under any name starts an ensemble, and verify refuses one that was named by hand", async () => {
   const { bytes } = await downloaded();
-  const sites = await threeSites(["dataLogDir=./logs"]);
+  const sites = await threeSites(["dataLogDir=./logs", "emptyStartNeedsAllVoters=false"]);
   const seeded = sites[0]!;
   fs.mkdirSync(seeded.path("logs/version-2"), { recursive: true });
   const misnamed = seeded.write("data/version-2/snapshot.0", bytes);
@@ -192,14 +192,14 @@ test("backup seed: a download under any name starts an ensemble, and verify refu
 test("backup seed: with the production sample's settings, the ensemble serves after the advised steps", async () => {
   const source = new Site();
   writeOldData(source.path("old"), { logs: 1 });
-  const sites = await threeSites(["emptyStartNeedsAllVoters=true", "db.autocreate=false"]);
+  const sites = await threeSites(["db.autocreate=false"]);
   const results = await Promise.all(sites.map((site) => backup(site, "seed", "zoo.cfg", source.path("old"))));
   expect(results[0]).toEqual(result(0, "Seeded. Seed every voter with the same backup"));
   await startAll(sites);
 });
 
 test.each([
-  ["emptyStartNeedsAllVoters=true", "Seed every voter with the same backup, because an empty one waits for all voters"],
+  ["db.autocreate=true", "Seed every voter with the same backup, because an empty one waits for all voters"],
   ["server.1=127.0.0.1:1:2:observer", "Seed every voter with the same backup, because this member is an observer"],
   ["emptyStartNeedsAllVoters=false", "then only as many empty voters as a quorum needs"],
 ])("backup seed: the advice for a member with %s", async (line, advice) => {

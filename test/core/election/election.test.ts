@@ -741,12 +741,14 @@ test.each<[string, Said, HarnessOptions]>([
   expect([server.elected, warnings().length]).toEqual([[], 1]);
 });
 
-const RECOVERS = { ensemble: { recoverFromBestCopy: true } };
+const NO_WAIT = { emptyStartNeedsAllVoters: false };
+const RECOVERS = { ensemble: { ...NO_WAIT, recoverFromBestCopy: true } };
 
 test.each<[string, HarnessOptions, number[]]>([
   ["a voter with a standalone server's txns asks no observer", { zxid: z(0, 5) }, [2, 3]],
   ["a voter with an epoch asks no observer", { epoch: 1, ...RECOVERS }, [2, 3]],
-  ["a voter without data asks no observer", { zxid: -1 }, [2, 3]],
+  ["a voter without data asks the observers", { zxid: -1 }, [2, 3, 8]],
+  ["a voter without data that waits for no voter asks no observer", { zxid: -1, ensemble: NO_WAIT }, [2, 3]],
   ["a voter without data that recovers from the best copy asks the observers", { zxid: -1, ...RECOVERS }, [2, 3, 8]],
   ["an observer asks no other observer", { config: configOf([2, 3], [1, 8]), ...RECOVERS }, [2, 3]],
 ])("empty start: %s", (_, options, asked) => {

@@ -1,15 +1,18 @@
 /** What a server without its data or its `myid` advises, and that the advice works. */
 import { execFile } from "node:child_process";
 import fs from "node:fs";
+import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { ASK_WHY } from "../../../core/protocol/words.ts";
 import { diagnose } from "../../../net/doctor/doctor.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
 import { COMMAND, ROOT } from "../../support/project.ts";
+import { posix } from "../changed-files.ts";
 import { failCalls } from "../failing-calls.ts";
-import { leaderFirst, Site, startAll, threeSites } from "../site.ts";
+import { eventually, leaderFirst, Site, startAll, threeSites } from "../site.ts";
 
 const MOUNTS = "check that the volumes of dataDir and dataLogDir are mounted";
-const SAMPLE = ["db.autocreate=false", "emptyStartNeedsAllVoters=true"];
+const SAMPLE = ["db.autocreate=false"];
 const RELEASE = JSON.parse(fs.readFileSync(`${ROOT}/package.json`, "utf8")).version;
 
 const failureOf = (site: Site): Promise<string> =>
@@ -51,6 +54,57 @@ test("members without a database start after the advised steps, and an emptied o
   fs.rmSync(emptied.path("data/version-2"), { recursive: true });
   await emptied.start();
   await leaderFirst(sites);
+});
+
+/** The status of a member, once it waits with that name. */
+const statusWith = (site: Site, name: string): Promise<string> =>
+  eventually(async () => {
+    const status = await site.word(`srvr${ASK_WHY}`);
+    expect(status).toContain(`\nName: ${name}\n`);
+    return status;
+  });
+
+/** Runs the command in the status that starts an empty ensemble, as a shell reads it. */
+function startEmpty(status: string): Promise<unknown> {
+  const [, words] = /run "vivarium (data accept-loss .* --empty)" on a voter/.exec(status)!;
+  return promisify(execFile)("sh", ["-c", `"$0" "$1" ${words}`, process.execPath, COMMAND]);
+}
+
+test("by default, two voters that have lost their volumes wait for the third, and serve no empty tree", async () => {
+  const sites = await startAll(await threeSites());
+  await (await sites[0]!.connect()).create("/old");
+  await Promise.all(sites.map(({ server }) => server.stop()));
+  const [survivor, ...wiped] = sites as [Site, ...Site[]];
+  for (const site of wiped) fs.rmSync(site.path("data/version-2"), { recursive: true });
+  await Promise.all(wiped.map((site) => site.start()));
+  for (const site of wiped) await statusWith(site, "noDataYet");
+  await survivor.start();
+  for (const site of sites) await statusWith(site, "bestCopy");
+});
+
+posix("a first start with a voter down waits, begins by the advised command, and admits that voter later", async () => {
+  const [late, ...first] = (await threeSites()) as [Site, Site, Site];
+  await Promise.all(first.map((site) => site.start()));
+  const status = await statusWith(first[0], "noDataYet");
+  expect(status).toContain("If this ensemble never had data, start every voter, or begin without the absent ones");
+  await startEmpty(status);
+  await leaderFirst(first);
+  await (await first[0].connect()).create("/early");
+  await late.start();
+  await leaderFirst([late, ...first]);
+  await eventually(async () => expect(await (await late.connect()).exists("/early")).toBeTruthy());
+});
+
+posix("if the absent voter had data after all, that command leaves its data to the operator's choice", async () => {
+  const [holder, ...wiped] = (await startAll(await threeSites())) as [Site, Site, Site];
+  await (await holder.connect()).create("/old");
+  await Promise.all([holder, ...wiped].map(({ server }) => server.stop()));
+  for (const site of wiped) fs.rmSync(site.path("data/version-2"), { recursive: true });
+  await Promise.all(wiped.map((site) => site.start()));
+  await startEmpty(await statusWith(wiped[0], "noDataYet"));
+  await leaderFirst(wiped);
+  await holder.start();
+  await statusWith(holder, "twoHistories");
 });
 
 test("a member without myid is told to check the mounts, and gets no advice for a standalone server", async () => {

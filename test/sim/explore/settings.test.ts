@@ -7,13 +7,13 @@ import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { drawSettings } from "../../../sim/explore/draw-settings.ts";
 import { drawProfiled } from "../../../sim/explore/occasional-runs.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
-import { drawScenario, readScenario, scenario } from "../../../sim/index.ts";
+import { drawScenario, readScenario, runScenario, scenario } from "../../../sim/index.ts";
 import { ENSEMBLE_TABLE, NOT_SETTABLE, SERVER_TABLE } from "../../../sim/scenario/setting-table.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../../sim/scenario/settings.ts";
 import { Site } from "../../net/site.ts";
 
 const ROWS = { ...SERVER_TABLE, ...ENSEMBLE_TABLE };
-const DEFAULTS = { ...DEFAULT_SERVER_CONFIG, ...DEFAULT_ENSEMBLE_CONFIG };
+const DEFAULTS = { ...DEFAULT_SERVER_CONFIG, ...DEFAULT_ENSEMBLE_CONFIG, emptyStartNeedsAllVoters: false };
 const RUNS = ["random", "small", "dense", "standalone", "procedure"] as const;
 const flat = ({ config, ensemble }) => ({ ...config, ...ensemble });
 
@@ -30,6 +30,21 @@ test("each setting is drawn with a value that --set takes and that is not its de
     for (const [name, value] of Object.entries(flat(drawn))) if (value !== DEFAULTS[name]) varied.add(name);
   }
   expect(Object.keys(ROWS).filter((name) => varied.has(name) === Boolean(ROWS[name].notDrawn))).toEqual([]);
+});
+
+test.each(["random", "small", "dense"] as const)("most %s runs let empty voters wait, as real servers do", (run) => {
+  const drawn = Array.from({ length: 100 }, (_, seed) => drawSettings(new Prng(seed), { run, voters: 3 }));
+  const waiting = drawn.filter(({ ensemble }) => ensemble.emptyStartNeedsAllVoters);
+  expect(waiting.length).toSatisfy((count) => count > 66 && count < 100);
+});
+
+test.each([
+  [{}, "exists"],
+  [{ emptyStartNeedsAllVoters: true }, "none"],
+])("a stored scenario with the settings %j and a voter down at the start: leader %s", (ensemble, leader) => {
+  const faults = [{ when: { at: 0 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1500 } }];
+  const file = { name: "late", voters: 3, ensemble, faults, calmAt: 2000, expect: [{ at: 1000, leader }] };
+  expect(runScenario(readScenario(JSON.stringify(file))).violation).toBeUndefined();
 });
 
 test.each(["varied", "production", "storage"] as const)("fixed settings prevail in the profile %s", (profile) => {

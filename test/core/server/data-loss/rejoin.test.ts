@@ -93,12 +93,12 @@ test.each([
 });
 
 test.each([
-  ["default settings", {}, {}, true],
+  ["emptyStartNeedsAllVoters=false", {}, {}, true],
   ["emptyStartNeedsAllVoters", NEEDS_ALL, {}, false],
   ["recoverFromBestCopy", RECOVERS, {}, false],
   ["db.autocreate=false", {}, { dbAutocreate: false }, false],
 ])(
-  "an empty member serves its empty tree in read-only mode only with default settings: %s",
+  "an empty member serves its empty tree in read-only mode only if it waits for no data: %s",
   (_, more, settings, serves) => {
     const bench = emptied("1 2 3", more, { ...settings, readOnlyModeEnabled: true });
     bench.pass(3000);
