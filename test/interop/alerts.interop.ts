@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { RESOURCES } from "../../core/server/monitoring/resources.ts";
-import { eventually, leaderFirst, PROMETHEUS, Site, startAll, threeSites } from "../net/site.ts";
+import { eventually, leaderFirst, NO_WAIT, PROMETHEUS, Site, startAll, threeSites } from "../net/site.ts";
 import { SHORTAGES } from "../support/shortages.ts";
 import { repositoryPath } from "./support/servers.ts";
 
@@ -209,7 +209,7 @@ test("a set that was set aside before the server started fires its alert, until 
 test.each(["yes", "no"])(
   "no alert fires for a healthy ensemble with an observer, until it has no leader; leaderServes=%s",
   async (serves) => {
-    const sites = await threeSites([...PROMETHEUS, `leaderServes=${serves}`], { ids: [1, 2, 3, 4] });
+    const sites = await threeSites([...PROMETHEUS, NO_WAIT, `leaderServes=${serves}`], { ids: [1, 2, 3, 4] });
     for (const site of sites)
       site.write("zoo.cfg", readFileSync(site.file, "utf8").replace(/^server\.4=.*/m, "$&:observer"));
     const [leader, follower] = await startAll(sites.slice(0, 2));

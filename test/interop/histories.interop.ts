@@ -24,7 +24,7 @@ import {
   withClient,
   write,
 } from "./support/deployment.ts";
-import { Ensemble, type Member, QUICK } from "./support/ensemble.ts";
+import { Ensemble, type Member, NO_WAIT, QUICK } from "./support/ensemble.ts";
 import { serverUnderTest, startServer, type ServerKind, type Settings } from "./support/servers.ts";
 import { run } from "./support/processes.ts";
 import { fullOnly, fullTest, sample } from "../support/size.ts";
@@ -86,7 +86,7 @@ const MEETINGS: readonly (readonly [string, Meeting])[] = [
 
 /** Members 2 and 3 serve a new history. Member 1 has the only copy of the old one, and is launched. */
 async function meet(leader: ServerKind, { standalone, restarted, written, settings }: Meeting): Promise<Deployment> {
-  const site = await Deployment.prepare([KIND, KIND, KIND], settings);
+  const site = await Deployment.prepare([KIND, KIND, KIND], { ...NO_WAIT, ...settings });
   const [old, two, three] = site.members;
   const first = standalone ? [old] : [old, two];
   site.configure(old, standalone ? [] : site.members, { snapCount: 20 });
@@ -149,7 +149,11 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
   fullTest(
     "a SNAP within one history sets nothing aside, and keeps none of the writes that the leader has",
     async () => {
-      const site = await Deployment.prepare([KIND, leader, leader], { forceSnapshotSync: true, snapCount: 20 });
+      const site = await Deployment.prepare([KIND, leader, leader], {
+        ...NO_WAIT,
+        forceSnapshotSync: true,
+        snapCount: 20,
+      });
       const [member, two, three] = site.members;
       await site.serve(two, three);
       await site.serve(member);
@@ -168,7 +172,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
   );
 
   fullTest("a TRUNC within one history keeps its tail, and sets nothing aside", async () => {
-    const site = await Deployment.prepare([leader, leader, KIND], { syncLimit: 100 });
+    const site = await Deployment.prepare([leader, leader, KIND], { ...NO_WAIT, syncLimit: 100 });
     const [one, two, member] = site.members;
     await site.start(member);
     await site.serve(member, two);
@@ -201,7 +205,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
 });
 
 fullTest("a digest that differs under Apache's leader does not stop the ensemble, and loses no file", async () => {
-  const site = await Deployment.prepare([KIND, KIND, "apache"]);
+  const site = await Deployment.prepare([KIND, KIND, "apache"], NO_WAIT);
   const [one, two, three] = site.members;
   // The same zxids, with other nodes. Each history has one session.
   await site.serve(two, three);
@@ -233,7 +237,7 @@ fullTest("a digest that differs under Apache's leader does not stop the ensemble
 });
 
 fullTest("a diverged member's archived data opens in Apache's server, and can restore the ensemble", async () => {
-  const site = await Deployment.prepare(["vivarium", "vivarium", "vivarium"], { snapCount: 20 });
+  const site = await Deployment.prepare(["vivarium", "vivarium", "vivarium"], { ...NO_WAIT, snapCount: 20 });
   const [old, two, three] = site.members;
   await site.serve(old, two);
   await write(old, "old", 40);
@@ -325,7 +329,7 @@ test.each([
 ] as const)(
   "%s snapshots without logs and %s are set aside beside a new ensemble of %s",
   async (state, file, leader) => {
-    const site = await Deployment.prepare(["vivarium", "vivarium", "vivarium"], { snapCount: 20 });
+    const site = await Deployment.prepare(["vivarium", "vivarium", "vivarium"], { ...NO_WAIT, snapCount: 20 });
     const [old, two, three] = site.members;
     await site.serve(old, two);
     await write(old, "old", 40);

@@ -24,7 +24,7 @@ import {
   withClient,
   write,
 } from "./support/deployment.ts";
-import { Ensemble, type Member } from "./support/ensemble.ts";
+import { Ensemble, type Member, NO_WAIT } from "./support/ensemble.ts";
 import { serverUnderTest, type Settings } from "./support/servers.ts";
 import { freePort, run, temporaryDirectory } from "./support/processes.ts";
 import { fullOnly, fullTest } from "../support/size.ts";
@@ -92,7 +92,7 @@ describe("starting an ensemble from a backup", () => {
   test.each([["snapshot", 1], ...fullOnly(["snapshot", 3], ["directory", 1], ["directory", 3])] as const)(
     "a %s on %i of 3 members is served; the replaced files are kept",
     async (from, seeded) => {
-      const site = await running({ snapCount: 10 });
+      const site = await running({ ...(seeded === 1 && NO_WAIT), snapCount: 10 });
       const { members } = site;
       const backup = await BACKUPS[from](site, members[1]);
       await write(members[0], "later", 5);
@@ -116,7 +116,7 @@ describe("starting an ensemble from a backup", () => {
     const BACKUP = path.join(temporaryDirectory("backup"), "backup");
     fs.writeFileSync(BACKUP, Buffer.from(await response.arrayBuffer()));
 
-    const site = await prepare(3);
+    const site = await prepare(3, NO_WAIT);
     const [one, two, three] = site.members;
     await site.seed({ BACKUP }, [one], [two, three]);
     await site.expectServed(site.members, { kept: 20 });
@@ -126,7 +126,7 @@ describe("starting an ensemble from a backup", () => {
   fullTest(
     "a backup older than the last reconfig is served by the current members, and reconfig still works",
     async () => {
-      const site = await prepare(3, RECONFIG);
+      const site = await prepare(3, { ...RECONFIG, ...NO_WAIT });
       const [one, two, three] = site.members;
       for (const member of [one, two]) site.configure(member, [one, two]);
       await site.serve(one, two);
@@ -200,7 +200,7 @@ describe("cloning an ensemble", () => {
         source.members.map((member) => fs.readFileSync(path.join(filesOf(member).FROM_DATA, "acceptedEpoch"), "utf8"));
       const before = epochs();
 
-      const clone = await prepare(3, RECONFIG);
+      const clone = await prepare(3, { ...RECONFIG, ...(from === "directory" && NO_WAIT) });
       const [one, two, three] = clone.members;
       if (from === "snapshot") await clone.seed(backup, clone.members, []);
       else {
@@ -374,7 +374,7 @@ describe("recovering after a quorum lost its data", () => {
   });
 
   fullTest("the surviving member's data can start an ensemble with new members at other addresses", async () => {
-    const site = await prepare(5, RECONFIG);
+    const site = await prepare(5, { ...RECONFIG, ...NO_WAIT });
     const [one, two, three, four, five] = site.members;
     for (const member of [one, two, three]) site.configure(member, [one, two, three]);
     await site.serve(one, two, three);

@@ -7,7 +7,7 @@ import { RESTORE_STORED } from "../../core/storage/rewrite/restore-files.ts";
 import { connect } from "../../net/client/client.ts";
 import { addAdminServers } from "./support/admin.ts";
 import type { EnsembleOptions, Member } from "./support/ensemble.ts";
-import { Ensemble, QUICK } from "./support/ensemble.ts";
+import { Ensemble, QUICK, NO_WAIT } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
 import { expectLastingInEnsemble } from "../support/restarts.ts";
 import { fullTest, sized } from "../support/size.ts";
@@ -17,7 +17,8 @@ const NODES = Number(process.env["RESTORE_NODES"] ?? sized(10_000, 100_000));
 const OURS = ["vivarium", "vivarium", "vivarium"] as const;
 
 async function start(options: EnsembleOptions, first: readonly number[] = []) {
-  const ensemble = await Ensemble.prepare({ proxied: false, config: QUICK, ...options });
+  const config = { ...(first.length > 0 && NO_WAIT), ...(options.config ?? QUICK) };
+  const ensemble = await Ensemble.prepare({ proxied: false, ...options, config });
   onTestFinished(() => ensemble.close());
   const admins = await addAdminServers(ensemble);
   for (const members of [first.map((id) => ensemble.member(id)), ensemble.members]) {

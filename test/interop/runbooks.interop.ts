@@ -24,7 +24,7 @@ import {
   withClient,
   write,
 } from "./support/deployment.ts";
-import { Ensemble, type Member } from "./support/ensemble.ts";
+import { Ensemble, type Member, NO_WAIT } from "./support/ensemble.ts";
 import { fourLetterWord, freePort, type Process, run, temporaryDirectory } from "./support/processes.ts";
 import { commandsOf, isExcerpt, Section, SECTIONS } from "./support/runbooks.ts";
 import { KUBERNETES, LATER, PRODUCTION } from "./support/samples.ts";
@@ -274,7 +274,7 @@ runbookTest(
     browsing: "browseCopy",
   },
   async ({ choose, look, aside, browsing }) => {
-    const site = await running(3);
+    const site = await running(3, NO_WAIT);
     const [old, two, three] = site.members;
     await old.stop();
     await site.replaceVolumes(two, three);
@@ -469,7 +469,7 @@ runbookTest(
   "runbooks: empty a member and restore a backup on Kubernetes",
   { empty: "emptyPod", restore: "restorePods" },
   async ({ empty, restore }) => {
-    const site = await running(3);
+    const site = await running(3, NO_WAIT);
     installKubectl(site);
     const [old, two, three] = site.members;
     await old.stop();
@@ -477,7 +477,8 @@ runbookTest(
     await site.serve(two, three);
     await write(two, "new", 5);
     // The manifest's settings would have prevented the second ensemble. They apply from each member's next start.
-    for (const member of site.members) site.configure(member, site.members, { ...KUBERNETES, ...LATER });
+    for (const member of site.members)
+      site.configure(member, site.members, { ...KUBERNETES, ...LATER, emptyStartNeedsAllVoters: true });
     await site.start(old);
     await awaitWait(old, /--copy.*--copy/);
     expect(await empty.run(site, old, 0, { ...inPod(old), code: 1 })).toContain("Name: twoHistories");

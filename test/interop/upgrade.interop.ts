@@ -8,7 +8,7 @@ import { Load } from "../campaigns/chaos/load.ts";
 import { LAST_RELEASE } from "../compat/release.ts";
 import { COMMAND } from "../support/project.ts";
 import { addAdminServers } from "./support/admin.ts";
-import { Ensemble, QUICK } from "./support/ensemble.ts";
+import { Ensemble, QUICK, NO_WAIT } from "./support/ensemble.ts";
 import { leaveBehind } from "./support/old-members.ts";
 import { awaitLastElection, prepareDowngrade } from "./support/passwords.ts";
 import { Process } from "./support/processes.ts";
@@ -56,7 +56,10 @@ test("a rolling upgrade and downgrade lose no write and no session, and set noth
 });
 
 test("followers that run the last release confirm this release's leader", async () => {
-  const ensemble = await Ensemble.prepare({ kinds: ["vivarium", "vivarium", "vivarium"], config: QUICK });
+  const ensemble = await Ensemble.prepare({
+    kinds: ["vivarium", "vivarium", "vivarium"],
+    config: { ...QUICK, ...NO_WAIT },
+  });
   onTestFinished(() => ensemble.close());
   const [, follower, leader] = ensemble.members;
   follower.launch("vivarium", released);

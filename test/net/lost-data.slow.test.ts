@@ -156,8 +156,8 @@ test.each([plainServer, restoredServer, formerMember])("%o keeps its data as it 
   await single.server.stop();
   const sites = await threeSites();
   fs.cpSync(single.path("data/version-2"), sites[0]!.path("data/version-2"), { recursive: true });
-  await leaderFirst(await Promise.all(sites.slice(0, 2).map((site) => site.start())));
-  await sites[2]!.start();
+  // The member with the data starts last.
+  for (const site of sites.toReversed()) await site.start();
   for (const site of await leaderFirst(sites)) {
     expect(await namesAt(site)).toEqual(["kept"]);
     expect(site.log).not.toContain("repair");

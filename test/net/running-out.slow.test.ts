@@ -10,7 +10,7 @@ import { testWith } from "../support/features.ts";
 import { openFiles } from "../support/open-files.ts";
 import { COMMAND } from "../support/project.ts";
 import { sized } from "../support/size.ts";
-import { ADMIN, eventually, leaderFirst, PROMETHEUS, Site, threeSites } from "./site.ts";
+import { ADMIN, eventually, leaderFirst, NO_WAIT, PROMETHEUS, Site, threeSites } from "./site.ts";
 
 const vivarium = (...args: string[]) =>
   promisify(execFile)(process.execPath, [COMMAND, ...args]).catch((error) => error);
@@ -29,10 +29,9 @@ test.each([
   ["ENOSPC", "diskFull"],
   ["EROFS", "diskError"],
 ])("an elected member that gets %s for its epoch names the cause, and serves once it is gone", async (code, name) => {
-  const sites = (await threeSites([...ADMIN, ...PROMETHEUS, "tickTime=100", "initLimit=20", "syncLimit=50"])).slice(
-    0,
-    2,
-  );
+  const sites = (
+    await threeSites([...ADMIN, ...PROMETHEUS, NO_WAIT, "tickTime=100", "initLimit=20", "syncLimit=50"])
+  ).slice(0, 2);
   const elected = await sites[1]!.start();
   const { rename } = fs;
   const fault = vi.spyOn(fs, "rename").mockImplementation((from, to, done) => {

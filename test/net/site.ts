@@ -24,6 +24,8 @@ export const eventually = <T>(check: () => T | Promise<T>): Promise<T> =>
   vi.waitFor(check, { timeout: 60_000, interval: 50 });
 
 export const ADMIN: string[] = ["admin.serverPort=0", "admin.serverAddress=127.0.0.1"];
+/** A quorum of empty voters starts an ensemble without the rest. */
+export const NO_WAIT = "emptyStartNeedsAllVoters=false";
 export const PROMETHEUS: string[] = [
   "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
   "metricsProvider.httpHost=127.0.0.1",

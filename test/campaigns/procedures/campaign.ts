@@ -1,12 +1,12 @@
 /**
  * Follows each procedure of the manual in each start order, with empty volumes and with older ones, on our servers and
  * on Apache's, and compares the outcomes. Each history is written once, and copied for its rows. In some further rows
- * our servers have the settings of a sample. Those are compared with the same row of Apache's, which has no such settings.
+ * our servers have the production settings, or wait for no empty voter. Those are compared with the same row of Apache's, which has no such settings.
  */
 import { InvalidArgumentError } from "commander";
 import { WAITS } from "../../../core/server/data-loss/waits.ts";
-import { Ensemble } from "../../interop/support/ensemble.ts";
-import { COMPOSE, PRODUCTION } from "../../interop/support/samples.ts";
+import { Ensemble, NO_WAIT } from "../../interop/support/ensemble.ts";
+import { PRODUCTION } from "../../interop/support/samples.ts";
 import type { ServerKind, Settings } from "../../interop/support/servers.ts";
 import { type Campaign, type Runner, workersOption } from "../runner.ts";
 import { type Procedure, PROCEDURES, THREE, VOLUMES, type Volumes } from "./procedures.ts";
@@ -16,8 +16,8 @@ import { isWait, OUTCOMES, type Result, verdictOf, worst } from "./verdict.ts";
 const KINDS: readonly ServerKind[] = ["vivarium", "apache"];
 /** When the members with the current data start. */
 const ORDERS = ["first", "last", "together"] as const;
-/** The Kubernetes manifest treats empty volumes as the compose file does. */
-const SAMPLES: Readonly<Record<string, Settings>> = { production: PRODUCTION, compose: COMPOSE };
+/** The compose file and the Kubernetes manifest treat empty volumes as the default settings do. */
+const SAMPLES: Readonly<Record<string, Settings>> = { production: PRODUCTION, "no-wait": NO_WAIT };
 
 interface Row {
   readonly name: string;

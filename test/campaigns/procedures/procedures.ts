@@ -1,5 +1,6 @@
 /** The procedures of the runbooks that Apache's servers can follow too, up to the step that starts the members. */
 import { RECONFIG, scriptOf, TIMEOUT } from "../../interop/support/deployment.ts";
+import { NO_WAIT } from "../../interop/support/ensemble.ts";
 import type { Settings } from "../../interop/support/servers.ts";
 import { until } from "../../support/until.ts";
 import type { Site } from "./site.ts";
@@ -149,6 +150,7 @@ export const PROCEDURES: Readonly<Record<string, Procedure>> = {
   },
   // The new ensemble began empty or from an older backup, and has writes of its own. So no tree can have all writes.
   "new-ensemble": {
+    settings: NO_WAIT,
     current: [1],
     others: [2, 3],
     history: (site) => goOn(site, [2, 3], ["late", "later", "latest"]),

@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../../real/servers/free-port.ts";
-import { ADMIN, certificate, leaderFirst, Site, startAll, threeSites } from "../../net/site.ts";
+import { ADMIN, certificate, leaderFirst, NO_WAIT, Site, startAll, threeSites } from "../../net/site.ts";
 import { has } from "../../support/features.ts";
 import { writeOldData } from "../../support/old-data.ts";
 import { COMMAND } from "../../support/project.ts";
@@ -170,7 +170,7 @@ fullTest("backup restore: only a reply that proves it counts as restored or as u
 
 test("backup seed: a download under any name starts an ensemble, and verify refuses one that was named by hand", async () => {
   const { bytes } = await downloaded();
-  const sites = await threeSites(["dataLogDir=./logs", "emptyStartNeedsAllVoters=false"]);
+  const sites = await threeSites(["dataLogDir=./logs", NO_WAIT]);
   const seeded = sites[0]!;
   fs.mkdirSync(seeded.path("logs/version-2"), { recursive: true });
   const misnamed = seeded.write("data/version-2/snapshot.0", bytes);
@@ -201,7 +201,7 @@ test("backup seed: with the production sample's settings, the ensemble serves af
 test.each([
   ["db.autocreate=true", "Seed every voter with the same backup, because an empty one waits for all voters"],
   ["server.1=127.0.0.1:1:2:observer", "Seed every voter with the same backup, because this member is an observer"],
-  ["emptyStartNeedsAllVoters=false", "then only as many empty voters as a quorum needs"],
+  [NO_WAIT, "then only as many empty voters as a quorum needs"],
 ])("backup seed: the advice for a member with %s", async (line, advice) => {
   const site = (await threeSites([line]))[0]!;
   writeOldData(site.path("old"), { logs: 1 });

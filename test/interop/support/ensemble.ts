@@ -41,6 +41,9 @@ const LOG_TAIL_CHARACTERS = 6000;
 /** Short ticks: an election takes a second, and a silent peer times out after two. */
 export const QUICK: Settings = { tickTime: 500, initLimit: 20, syncLimit: 4, maxSessionTimeout: 60_000 };
 
+/** A quorum of empty voters starts an ensemble without the rest, as Apache's do. */
+export const NO_WAIT: Settings = { emptyStartNeedsAllVoters: false };
+
 /** Log lines that indicate a bug, whatever faults were injected. */
 const ALARM = /invariant|\bcrashed\b|uncaught/i;
 const DIGEST_ALARM = /digests? (mismatch|(are|is) not matching|differs?)/i;
@@ -209,7 +212,8 @@ export class Ensemble {
 
   /** The same, started and serving. */
   static async start(options: EnsembleOptions, timeout = 60_000): Promise<Ensemble> {
-    const ensemble = await Ensemble.prepare(options);
+    const config = { ...(options.absent !== undefined && NO_WAIT), ...options.config };
+    const ensemble = await Ensemble.prepare({ ...options, config });
     const absent = [...(options.absent ?? []), ...(options.joiners ?? [])];
     const present = ensemble.members.filter(({ id }) => !absent.includes(id));
     try {

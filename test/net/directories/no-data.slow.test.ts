@@ -6,8 +6,8 @@ import { expect, test } from "vitest";
 import { ASK_WHY } from "../../../core/protocol/words.ts";
 import { diagnose } from "../../../net/doctor/doctor.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
+import { testWith } from "../../support/features.ts";
 import { COMMAND, ROOT } from "../../support/project.ts";
-import { posix } from "../changed-files.ts";
 import { failCalls } from "../failing-calls.ts";
 import { eventually, leaderFirst, Site, startAll, threeSites } from "../site.ts";
 
@@ -82,30 +82,36 @@ test("by default, two voters that have lost their volumes wait for the third, an
   for (const site of sites) await statusWith(site, "bestCopy");
 });
 
-posix("a first start with a voter down waits, begins by the advised command, and admits that voter later", async () => {
-  const [late, ...first] = (await threeSites()) as [Site, Site, Site];
-  await Promise.all(first.map((site) => site.start()));
-  const status = await statusWith(first[0], "noDataYet");
-  expect(status).toContain("If this ensemble never had data, start every voter, or begin without the absent ones");
-  await startEmpty(status);
-  await leaderFirst(first);
-  await (await first[0].connect()).create("/early");
-  await late.start();
-  await leaderFirst([late, ...first]);
-  await eventually(async () => expect(await (await late.connect()).exists("/early")).toBeTruthy());
-});
+testWith("a POSIX shell")(
+  "a first start with a voter down waits, begins by the advised command, and admits that voter later",
+  async () => {
+    const [late, ...first] = (await threeSites()) as [Site, Site, Site];
+    await Promise.all(first.map((site) => site.start()));
+    const status = await statusWith(first[0], "noDataYet");
+    expect(status).toContain("If this ensemble never had data, start every voter, or begin without the absent ones");
+    await startEmpty(status);
+    await leaderFirst(first);
+    await (await first[0].connect()).create("/early");
+    await late.start();
+    await leaderFirst([late, ...first]);
+    await eventually(async () => expect(await (await late.connect()).exists("/early")).toBeTruthy());
+  },
+);
 
-posix("if the absent voter had data after all, that command leaves its data to the operator's choice", async () => {
-  const [holder, ...wiped] = (await startAll(await threeSites())) as [Site, Site, Site];
-  await (await holder.connect()).create("/old");
-  await Promise.all([holder, ...wiped].map(({ server }) => server.stop()));
-  for (const site of wiped) fs.rmSync(site.path("data/version-2"), { recursive: true });
-  await Promise.all(wiped.map((site) => site.start()));
-  await startEmpty(await statusWith(wiped[0], "noDataYet"));
-  await leaderFirst(wiped);
-  await holder.start();
-  await statusWith(holder, "twoHistories");
-});
+testWith("a POSIX shell")(
+  "if the absent voter had data after all, that command leaves its data to the operator's choice",
+  async () => {
+    const [holder, ...wiped] = (await startAll(await threeSites())) as [Site, Site, Site];
+    await (await holder.connect()).create("/old");
+    await Promise.all([holder, ...wiped].map(({ server }) => server.stop()));
+    for (const site of wiped) fs.rmSync(site.path("data/version-2"), { recursive: true });
+    await Promise.all(wiped.map((site) => site.start()));
+    await startEmpty(await statusWith(wiped[0], "noDataYet"));
+    await leaderFirst(wiped);
+    await holder.start();
+    await statusWith(holder, "twoHistories");
+  },
+);
 
 test("a member without myid is told to check the mounts, and gets no advice for a standalone server", async () => {
   const site = (await threeSites([...SAMPLE, `clientPort=${await freePort()}`]))[0]!;

@@ -4,7 +4,7 @@ import net from "node:net";
 import { Duplex } from "node:stream";
 import tls from "node:tls";
 import { expect, test } from "vitest";
-import { certificate, eventually, JAAS, QUORUM_SASL, startAll, threeSites } from "../site.ts";
+import { certificate, eventually, JAAS, NO_WAIT, QUORUM_SASL, startAll, threeSites } from "../site.ts";
 
 const TLS = [
   "sslQuorum=true",
@@ -25,7 +25,10 @@ test.each([
   [2, false],
   [0, true],
 ])("only the member at index %d has TLS; SASL: %s", async (index, hasSasl) => {
-  const sites = await threeSites(hasSasl ? [...QUORUM_SASL, "java.security.auth.login.config=./jaas.conf"] : []);
+  const sites = await threeSites([
+    NO_WAIT,
+    ...(hasSasl ? [...QUORUM_SASL, "java.security.auth.login.config=./jaas.conf"] : []),
+  ]);
   for (const site of sites) site.write("jaas.conf", JAAS);
   const [odd] = sites.splice(index, 1);
   await startAll(sites);
@@ -35,7 +38,7 @@ test.each([
 });
 
 test.each([0, 2])("only the member at index %d lacks TLS", async (index) => {
-  const sites = await threeSites();
+  const sites = await threeSites([NO_WAIT]);
   const [odd] = sites.splice(index, 1);
   await startAll(sites.map((site) => site.add(...TLS)));
   await odd.start();

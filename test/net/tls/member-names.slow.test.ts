@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { diagnose } from "../../../net/doctor/doctor.ts";
 import { modeOf } from "../../../real/servers/four-letter-word.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
-import { eventually, Site, startAll, threeSites } from "../site.ts";
+import { eventually, NO_WAIT, Site, startAll, threeSites } from "../site.ts";
 import { issue, keyStoreOf, pemOf } from "./issue.ts";
 import type { Traits } from "./issue.ts";
 
@@ -27,7 +27,7 @@ function withStores(site: Site, own: Traits = {}, calling?: Traits): Site {
 }
 
 test("a caller whose certificate has only the reverse DNS name of its address does not join", async () => {
-  const [first, second, third] = await threeSites(TLS);
+  const [first, second, third] = await threeSites([...TLS, NO_WAIT]);
   const members = await startAll([first, second].map((site) => withStores(site)));
   await withStores(third, {}, { hosts: [REVERSE_NAME] }).start();
   for (const member of members)
