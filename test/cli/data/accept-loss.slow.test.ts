@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { ADMIN, eventually, leaderFirst, Site, startAll, startThree, threeSites } from "../../net/site.ts";
+import { ADMIN, eventually, leaderFirst, NO_WAIT, Site, startAll, startThree, threeSites } from "../../net/site.ts";
 import { COMMAND } from "../../support/project.ts";
 import { fullTest, sample } from "../../support/size.ts";
 
@@ -58,8 +58,8 @@ test("with recoverFromBestCopy, two empty members that start first wait for the 
 });
 
 /** Three members with the node /kept. The last two have lost their volumes, and all are down. */
-async function withOneSurvivor(): Promise<Site[]> {
-  const sites = await startThree(...ADMIN, "tickTime=200", "initLimit=100");
+async function withOneSurvivor(...lines: string[]): Promise<Site[]> {
+  const sites = await startThree(...ADMIN, "tickTime=200", "initLimit=100", ...lines);
   await (await sites[0]!.connect()).create("/kept");
   for (const site of sites) await site.server.stop();
   for (const site of sites.slice(1)) fs.rmSync(site.path("data/version-2"), { recursive: true });
@@ -77,7 +77,7 @@ fullTest("the command names the member that is absent, whether it is refused or 
 });
 
 fullTest("a restart of an empty ensemble makes no choice, and the command says only what it knows", async () => {
-  const sites = await withOneSurvivor();
+  const sites = await withOneSurvivor(NO_WAIT);
   const [survivor, ...emptied] = sites as [Site, Site, Site];
   await leaderFirst(await startAll(emptied));
   await waitOf(await survivor.start(), "ensemble");
@@ -138,7 +138,7 @@ fullTest("a command is refused, with the cause, while the copy that it means is 
 });
 
 test("both sides of two ensembles say so, a command keeps the older, and data kept lists the other", async () => {
-  const sites = await withOneSurvivor();
+  const sites = await withOneSurvivor(NO_WAIT);
   const [survivor, emptied, third] = sites as [Site, Site, Site];
   await leaderFirst([await emptied.start(), await third.start()]);
   await (await emptied.connect()).create("/new");
