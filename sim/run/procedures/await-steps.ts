@@ -16,6 +16,8 @@ import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
 import type { Waiting } from "../../../core/server/data-loss/wait-messages.ts";
 import { ANOTHER_DATA_DIR, GO_ON_FROM, MAY_BE_AHEAD } from "../../../core/server/data-loss/wait-messages.ts";
 import { WAITS } from "../../../core/server/data-loss/waits.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
+import { NO_NODE } from "../../../core/tree/data-tree.ts";
 import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import { nameOf } from "../../base/names.ts";
@@ -47,7 +49,10 @@ function commandIn(
     // The reason offers the older data first, but either side of one ensemble may be the fork.
     const offers = reason.split(GO_ON_FROM).slice(1);
     const last = best.findLast((write) => run.histories.acknowledged.has(write));
-    const hasBest = (offer: string): boolean => run.histories.bestCopy([holderOf(run, server, offer)]).includes(last!);
+    const hasBest = (offer: string): boolean => {
+      const tree = (run.deployment.processes.get(holderOf(run, server, offer)) as Peer | undefined)?.database?.tree;
+      return last !== undefined && tree !== undefined && tree.find(last) !== NO_NODE;
+    };
     const offer = keeps === "oldest" ? (offers.find(hasBest) ?? offers[0]!) : offers.at(-1)!;
     return run.hasTwoEnsembles ? COMMAND.exec(offer)?.[0] : undefined;
   }
