@@ -11,7 +11,6 @@ import path from "node:path";
 import type { Facts } from "../../core/actor.ts";
 import { BOOT_FILE, bootId, readBootId } from "../system/boot.ts";
 import { syncDirectory } from "../system/directories.ts";
-import type { HostFile } from "../host/inventory.ts";
 import { describeSystemError } from "../system/system-error.ts";
 
 export { BOOT_FILE };
@@ -23,10 +22,17 @@ export class BootMarker {
   readonly #forceSync: boolean;
   readonly #boot = bootId();
   readonly #facts: Pick<Facts, "log"> | undefined;
+  readonly #isOtherDisk: () => boolean;
   #hasFailed = false;
 
-  /** Only reads. */
-  constructor(logDirectory: string, forceSync: boolean, facts?: Pick<Facts, "log">) {
+  /** Only reads. While `isOtherDisk`, the marker is that of a disk which this server has not recovered from. */
+  constructor(
+    logDirectory: string,
+    forceSync: boolean,
+    facts?: Pick<Facts, "log">,
+    isOtherDisk = (): boolean => false,
+  ) {
+    this.#isOtherDisk = isOtherDisk;
     this.#facts = facts;
     this.#forceSync = forceSync;
     this.#file = path.join(logDirectory, BOOT_FILE);
@@ -42,9 +48,12 @@ export class BootMarker {
     this.lostPower = false;
     if (this.#boot === "") return true;
     try {
+      if (this.#isOtherDisk()) return false;
       // Overwrite in place, which needs no free space on a full disk.
       const fd = fs.openSync(this.#file, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o644);
       try {
+        // A disk may have appeared since the first check. One that appears after this check does not get the write.
+        if (this.#isOtherDisk()) return false;
         fs.writeFileSync(fd, this.#boot);
         fs.ftruncateSync(fd, this.#boot.length);
         fs.fsyncSync(fd);
@@ -67,11 +76,6 @@ export class BootMarker {
   /** Makes no system call unless the last {@link set} failed. */
   retry(): void {
     if (this.#hasFailed) this.set();
-  }
-
-  /** A failed write does not hold up the repair of other files: {@link retry} repeats it. */
-  asHostFile(): HostFile {
-    return { volume: "log", name: () => BOOT_FILE, write: () => this.set() };
   }
 
   /** After a clean stop. */

@@ -25,6 +25,8 @@ interface Known {
 }
 
 export class OwnDirectories {
+  /** Learns of another directory before the refused call's caller does. */
+  onRefusal: ((message: string) => void) | undefined;
   #isGuarded = true;
   #dueCheck: Promise<NodeJS.ErrnoException | undefined> | undefined;
   readonly #known = new Map<DirectoryName, Known>();
@@ -64,10 +66,24 @@ export class OwnDirectories {
     try {
       const states = await Promise.all(DIRECTORIES.map((directory) => this.stateOf(directory)));
       const other = DIRECTORIES[states.findIndex((state) => state === "remounted" || state === "replaced")];
-      return other === undefined ? undefined : notOwn(this.#known.get(other)!.path);
+      return other === undefined ? undefined : this.#refuse(this.#known.get(other)!);
     } catch (error) {
       return error as NodeJS.ErrnoException;
     }
+  }
+
+  /** The same check for a synchronous call in dataLogDir. It blocks, so it leaves out dataDir. Throws if it cannot tell. */
+  refusesLogDirectory(): boolean {
+    const known = this.#known.get(LOG_DIRECTORY)!;
+    if (!this.#isGuarded || !isOtherNow(LOG_DIRECTORY, known)) return false;
+    this.#refuse(known);
+    return true;
+  }
+
+  #refuse(known: Known): NodeJS.ErrnoException {
+    const refusal = notOwn(known.path);
+    this.onRefusal?.(refusal.message);
+    return refusal;
   }
 
   async stateOf(directory: DirectoryName): Promise<State> {
@@ -121,10 +137,25 @@ function isSame(before: fs.BigIntStats, now: fs.BigIntStats): boolean {
 /** For a directory whose inode, as in `found`, is not the known one. */
 async function hasOtherFiles(directory: DirectoryName, known: Known, found: fs.BigIntStats): Promise<boolean> {
   const names = (await fs.promises.readdir(known.path).catch(unlessGone)) ?? [];
-  if (!names.some((name) => isRecorded(fileIn(directory, name)))) return false;
+  if (!hasServerFile(directory, names)) return false;
   // Another check has found this directory empty, and the server has written to it since.
   if (isSame(known.stat, found)) return false;
-  return !isRenumbered(known.stat, found) && !(await hasUnstableInode(known.path, found));
+  if (isRenumbered(known.stat, found)) return false;
+  return !isUnstable(found, await fs.promises.stat(known.path, { bigint: true }).catch(unlessGone));
+}
+
+/** Whether {@link OwnDirectories.stateOf} would find the directory remounted or replaced. */
+function isOtherNow(directory: DirectoryName, known: Known): boolean {
+  const statOf = (at: string): fs.BigIntStats | undefined => fs.statSync(at, { bigint: true, throwIfNoEntry: false });
+  const found = statOf(known.path);
+  const nearest = found ?? statOf(path.dirname(known.path));
+  if (nearest !== undefined && nearest.dev !== known.stat.dev) return true;
+  if (found === undefined || isSame(known.stat, found) || isRenumbered(known.stat, found)) return false;
+  return hasServerFile(directory, fs.readdirSync(known.path)) && !isUnstable(found, statOf(known.path));
+}
+
+function hasServerFile(directory: DirectoryName, names: readonly string[]): boolean {
+  return names.some((name) => isRecorded(fileIn(directory, name)));
 }
 
 /** Some network file systems number a directory anew whenever it leaves their cache. That changes none of its times. */
@@ -133,7 +164,6 @@ function isRenumbered(before: fs.BigIntStats, now: fs.BigIntStats): boolean {
 }
 
 /** Others report another number at every call. */
-async function hasUnstableInode(at: string, first: fs.BigIntStats): Promise<boolean> {
-  const second = await fs.promises.stat(at, { bigint: true }).catch(unlessGone);
+function isUnstable(first: fs.BigIntStats, second: fs.BigIntStats | undefined): boolean {
   return second?.dev === first.dev && !isSame(first, second);
 }

@@ -5,6 +5,7 @@
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { CertificateExpiry } from "../../core/config.ts";
+import { EXIT_DATA_DIRECTORY } from "../../core/exit-codes.ts";
 import type { Monitor } from "../../core/server/monitoring/monitor.ts";
 import type { Peer } from "../../core/server/peer/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
@@ -12,7 +13,7 @@ import type { StandaloneServer } from "../../core/server/standalone.ts";
 import type { Image } from "../../core/storage/rewrite/restore-files.ts";
 import type { RestoreOutcome, RestoreRequest } from "../../core/zab/restore.ts";
 import { drawHashKey } from "../host/hash-key.ts";
-import { BootMarker } from "../data/power-loss.ts";
+import { BOOT_FILE, BootMarker } from "../data/power-loss.ts";
 import { hostsOf } from "../config/ensemble.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { unusableDirectory } from "../system/directories.ts";
@@ -84,8 +85,14 @@ export class Instance {
     const { config, facts } = this;
     const { server } = config;
     const { listeners, addresses } = this.#ports;
-    const boot = new BootMarker(config.dataLogDir, config.forceSync, facts);
-    const { hasTwo, inventory } = readDirectories(config, [...hostFiles, boot.asHostFile()]);
+    // A failed write does not hold up the repair of other files: `retry` repeats it.
+    const bootFile: HostFile = { volume: "log", name: () => BOOT_FILE, write: () => boot.set() };
+    const { hasTwo, inventory } = readDirectories(config, [...hostFiles, bootFile]);
+    const { directories } = inventory;
+    // The marker is read once the directories are known, so that it is that of the logs which recovery reads.
+    const boot: BootMarker = new BootMarker(config.dataLogDir, config.forceSync, facts, () =>
+      directories.refusesLogDirectory(),
+    );
     const description = {
       ...server.description,
       hasTwoDirectories: () => hasTwo,
@@ -107,12 +114,20 @@ export class Instance {
     useNativeChecksums();
     const actor = (this.#actor = new Server({ ...server, description }, drawSeed()));
     const authenticated = config.quorumAuth && new AuthenticatedPeer(actor as Peer, config.quorumAuth);
+    // A start goes on without many files, and after many failed writes. So it never sees a refusal, but ends there.
+    let isRefused = false;
+    directories.onRefusal = (message) => {
+      isRefused = true;
+      host.run((cx) => cx.halt(EXIT_DATA_DIRECTORY, message));
+    };
     let onRecovered = (): void => {};
     const recovered = new Promise<void>((resolve) => {
       onRecovered = () => {
         boot.set();
+        if (isRefused) return;
+        directories.onRefusal = undefined;
         inventory.onRecovered();
-        if (server.ensemble === undefined) inventory.directories.endGuard();
+        if (server.ensemble === undefined) directories.endGuard();
         resolve();
       };
     });
@@ -148,14 +163,14 @@ export class Instance {
         role(role, epoch) {
           moving.setLeading(role === "leading");
           // A role has an epoch once it serves.
-          if (epoch > 0 && role !== "readonly") inventory.directories.endGuard();
+          if (epoch > 0 && role !== "readonly") directories.endGuard();
         },
       }),
     }));
     const moving: MovingPorts = new MovingPorts(host, config, listeners, facts);
     addresses?.start();
     void host.halted.then(() => addresses?.stop());
-    void host.halted.then(() => inventory.directories.endGuard());
+    void host.halted.then(() => directories.endGuard());
     const isQuorumPortShared = await startsWithSharedPort(config);
     try {
       await bindAndStart(host, config, listeners, isQuorumPortShared, facts);

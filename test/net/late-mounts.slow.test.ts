@@ -1,6 +1,8 @@
 /** Disks are mounted under members that have started without them. */
 import fs from "node:fs";
 import { expect, vi, onTestFinished } from "vitest";
+import { BOOT_FILE } from "../../net/system/boot.ts";
+import { testWith } from "../support/features.ts";
 import { logs, posix, remove } from "./changed-files.ts";
 import {
   contentsOf,
@@ -14,7 +16,7 @@ import {
   WARNING,
   write,
 } from "./late-mounts.ts";
-import { leaderFirst, startAll } from "./site.ts";
+import { leaderFirst, Site, startAll } from "./site.ts";
 
 /** Stops one member after 30 writes. The others acknowledge 20 more, and crash. */
 async function lagAndCrash(lines?: string[]) {
@@ -149,3 +151,61 @@ posix("members that started without their logs advise a restart when the logs ar
   await stopAll(sites);
   expect(await countWrites(await startAll(sites))).toBe(30);
 });
+
+/** A killed server whose log disk has the marker of an earlier boot, and is not mounted. */
+async function afterPowerLoss(isMember: boolean) {
+  const sites = isMember
+    ? await startMembers()
+    : [await new Site("dataLogDir=./log", "preAllocSize=16").withId(1).start()];
+  const [site] = sites;
+  if (isMember) await write(site, "n", 3);
+  await killAll(sites);
+  site.write(`log/${BOOT_FILE}`, "an earlier boot");
+  // A disk is recognized by a server's files.
+  if (!isMember) site.write("log/version-2/log.1", "");
+  const [disk] = unmount(site, ["log"]);
+  onTestFinished(() => void vi.restoreAllMocks());
+  return { site, disk };
+}
+
+const SERVERS = [
+  ["a member", true],
+  ["a single server", false],
+] as const;
+const REFUSED = { exitCode: 3, message: expect.stringMatching(/^\S.* is not the directory that this server started/) };
+
+testWith("/proc").each(SERVERS)("%s ends its start at whichever check finds a late log disk", async (_, isMember) => {
+  const { site, disk } = await afterPowerLoss(isMember);
+  const { stat } = fs.promises;
+  let [left, before, refusals] = [-1, undefined, 0];
+  vi.spyOn(fs.promises, "stat").mockImplementation((file, options) => {
+    const isStarting = !fs.existsSync(site.path(`log/${BOOT_FILE}`));
+    if (isStarting && file === site.path("log/version-2") && left-- === 0) [, before] = mount(site, [disk]);
+    return stat(file, options);
+  });
+  for (; ; refusals++) {
+    [left, site.log] = [refusals, ""];
+    const outcome = await site.start().catch((error) => error);
+    if (left >= 0) break;
+    expect(outcome).toMatchObject(REFUSED);
+    expect(contentsOf(site)[1]).toEqual(before);
+    disk.unmount();
+  }
+  left = -1;
+  expect(refusals).toBeGreaterThan(5);
+});
+
+testWith("/proc").each(SERVERS)(
+  "%s leaves the boot marker of a disk that appears as it is opened",
+  async (_, isMember) => {
+    const { site, disk } = await afterPowerLoss(isMember);
+    const { openSync } = fs;
+    let before;
+    vi.spyOn(fs, "openSync").mockImplementation((file, flags, mode) => {
+      if (String(file).endsWith(BOOT_FILE) && flags & fs.constants.O_CREAT) before ??= mount(site, [disk])[1];
+      return openSync(file, flags, mode);
+    });
+    await expect(site.start()).rejects.toMatchObject(REFUSED);
+    expect(contentsOf(site)[1]).toEqual(before);
+  },
+);
