@@ -101,6 +101,8 @@ export const SNAPSHOT_CHUNK_BYTES: number = 512 * 1024;
 export const COMPRESSED_CHUNK_BYTES: number = 128 * 1024;
 /** A lower `commitLogCount` is raised to this (Java: ZKDatabase.DEFAULT_COMMIT_LOG_COUNT). */
 const COMMITTED_TXNS_MIN = 500;
+/** The default of `learnerQueueBytes`. */
+export const LEARNER_QUEUE_BYTES: number = 64 * 1024 * 1024;
 /** How often a server whose disk was full checks for free space. */
 export const DISK_RETRY_INTERVAL: number = 1000;
 /** How often a server checks that the files which a restart needs are still there. */
@@ -158,6 +160,7 @@ export type Threshold =
   | "containerMaxPerMinute"
   | "snapshotSizeFactor"
   | "learnerQueueBytes"
+  | "committedBytes"
   | "maxConcurrentSyncs"
   | "maxTimeToWaitForEpoch"
   | "leaderServes"
@@ -245,6 +248,19 @@ export function limitsOf(config: {
     diskProbeBytes: DISK_PROBE_BYTES,
     ...config.limits,
   };
+}
+
+/** How much of the last committed txns stays in memory. The newest txn stays, however long it is. */
+export interface CommittedLimits extends Pick<Limits, "committedTxns" | "crossed"> {
+  readonly committedBytes: number;
+}
+
+/** A leader's disk may lag by `learnerQueueBytes`, so memory holds the committed txns that are not yet in its log. */
+export function committedLimitsOf(
+  config: Parameters<typeof limitsOf>[0] & { readonly ensemble?: { readonly learnerQueueBytes: number } | undefined },
+): CommittedLimits {
+  const queueBytes = config.ensemble?.learnerQueueBytes ?? LEARNER_QUEUE_BYTES;
+  return { ...limitsOf(config), committedBytes: queueBytes * Math.max(1, config.commitLogCount / COMMITTED_TXNS_MIN) };
 }
 
 invariant(REPLY_BATCH_BYTES <= SEND_QUEUE_HIGH_BYTES, "one batch of replies fits under the high-water mark");

@@ -4,7 +4,7 @@
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
-import { limitsOf } from "../limits.ts";
+import { committedLimitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import type { TxnRewrite } from "../planted/storage.ts";
 import { plantedFastForward } from "../planted/storage.ts";
@@ -79,7 +79,7 @@ export class Database {
     return new TxnLog(this.#config, this.tree.lastProcessedZxid, this.#bugs);
   }
   #newCommittedLog(recovered: Recovered): CommittedLog {
-    return new CommittedLog(limitsOf(this.#config).committedTxns, recovered.committed, recovered.lastZxid);
+    return new CommittedLog(committedLimitsOf(this.#config), recovered.committed, recovered.lastZxid);
   }
 
   /** @internal */

@@ -9,6 +9,7 @@ import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
+import type { CommittedLimits } from "../limits.ts";
 import type { LoggedTxn } from "../storage/log/log-replay.ts";
 import type { Audit } from "../verify.ts";
 import { Reader } from "../jute/reader.ts";
@@ -16,32 +17,30 @@ import { Reader } from "../jute/reader.ts";
 const NOTHING = new Uint8Array(0);
 
 export class CommittedLog {
-  readonly #limit: number;
-  /** A ring once it is full; the oldest entry is at {@link #first}. Two arrays, so that an entry allocates nothing. */
+  readonly #limits: CommittedLimits;
+  /**
+   * A ring that grows to `committedTxns` places; the oldest entry is at {@link #first}. Two arrays, so that an entry
+   * allocates nothing.
+   */
   readonly #zxids: Zxid[] = [];
   readonly #payloads: Uint8Array[] = [];
   #first = 0;
+  #length = 0;
+  #bytes = 0;
   #last: Zxid;
   #base: Zxid | undefined;
 
   /** `recovered` is what the log on disk held last, oldest first; `lastZxid` is where the history ends. */
-  constructor(limit: number, recovered: readonly LoggedTxn[], lastZxid: Zxid) {
-    this.#limit = limit;
+  constructor(limits: CommittedLimits, recovered: readonly LoggedTxn[], lastZxid: Zxid) {
+    this.#limits = limits;
     this.#last = lastZxid;
-    this.#base = lastZxid;
-    const from = Math.max(unbrokenFrom(recovered), recovered.length - this.#limit);
-    if (recovered.length === 0) return;
-    for (let i = from; i < recovered.length; i++) {
-      this.#zxids.push(recovered[i]!.zxid);
-      this.#payloads.push(recovered[i]!.payload);
-    }
-    this.#last = recovered.at(-1)!.zxid;
+    for (const { zxid, payload } of recovered.slice(unbrokenFrom(recovered))) this.#push(zxid, payload, undefined);
     // The txn before the first entry is unknown, because the recovered log may have a gap there.
-    this.#base = undefined;
+    this.#base = recovered.length === 0 ? lastZxid : undefined;
   }
 
   get length(): number {
-    return this.#zxids.length;
+    return this.#length;
   }
   /** The zxid of the oldest entry, or {@link max} if there is none. */
   get min(): Zxid {
@@ -56,21 +55,33 @@ export class CommittedLog {
     return this.#base;
   }
 
-  /** `payload` is kept, and must not be modified afterwards. The payload that it displaces is released to `pool`. */
+  /** `payload` is kept, and must not be modified afterwards. The payloads that it displaces are released to `pool`. */
   add(zxid: Zxid, payload: Uint8Array, pool?: BufferPool): void {
     invariant(zxid > this.#last, "txns are committed in zxid order");
-    this.#last = zxid;
-    if (this.#zxids.length < this.#limit) {
-      this.#zxids.push(zxid);
-      this.#payloads.push(payload);
-      return;
+    this.#push(zxid, payload, pool);
+  }
+
+  #push(zxid: Zxid, payload: Uint8Array, pool: BufferPool | undefined): void {
+    const limits = this.#limits;
+    if (this.#length === limits.committedTxns) this.#dropOldest(pool);
+    const at = this.#place(this.#length++);
+    this.#zxids[at] = this.#last = zxid;
+    this.#payloads[at] = payload;
+    this.#bytes += payload.length;
+    while (this.#bytes > limits.committedBytes && this.#length > 1) {
+      limits.crossed?.("committedBytes");
+      this.#dropOldest(pool);
     }
-    const first = this.#first;
-    this.#base = this.#zxids[first]!;
-    this.#zxids[first] = zxid;
-    pool?.release(this.#payloads[first]!);
-    this.#payloads[first] = payload;
-    this.#first = first + 1 === this.#limit ? 0 : first + 1;
+  }
+
+  #dropOldest(pool: BufferPool | undefined): void {
+    const payload = this.#payloads[this.#first]!;
+    this.#base = this.#zxids[this.#first]!;
+    this.#payloads[this.#first] = NOTHING;
+    this.#first = this.#place(1);
+    this.#length--;
+    this.#bytes -= payload.length;
+    pool?.release(payload);
   }
 
   /** Entry 0 is the oldest. */
@@ -109,13 +120,19 @@ export class CommittedLog {
 
   #place(index: number): number {
     const at = this.#first + index;
-    return at < this.#zxids.length ? at : at - this.#zxids.length;
+    return at < this.#limits.committedTxns ? at : at - this.#limits.committedTxns;
   }
 
   /** @internal */
   verify(audit: Audit): void {
     if (this.length > 0) audit.equal("the last zxid of the committed log", this.#last, this.zxidAt(this.length - 1));
+    audit.holds(
+      this.#bytes <= this.#limits.committedBytes || this.length === 1,
+      "the committed log is within its bytes",
+    );
     if (!audit.isDeep) return;
+    const bytes = this.#payloads.reduce((sum, payload) => sum + payload.length, 0);
+    audit.equal("the bytes of the committed log", this.#bytes, bytes);
     for (let i = 0, before = this.#base; i < this.length; before = this.zxidAt(i++)) {
       const zxid = this.zxidAt(i);
       audit.holds(

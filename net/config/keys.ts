@@ -135,7 +135,7 @@ const STORAGE: readonly KeyRow[] = [
     "commitLogCount",
     "commitLogCount",
     integer("transactions", 500, ANY_NEGATIVE),
-    "recent transactions kept in memory; a value below 500 is raised to 500, as in Apache",
+    "recent transactions kept in memory, in at most `learnerQueueBytes` for every 500; a value below 500 is raised to 500, as in Apache",
   ),
   row("snapshot.compression.method", oneOf("none", "gz", "snappy"), "none", "snapshot compression", (d, v) => {
     d.server.snapshotCompression = v;

@@ -34,6 +34,7 @@ const SETTINGS: Readonly<Record<Exclude<Threshold, LimitName>, true>> = {
   containerMaxPerMinute: true,
   snapshotSizeFactor: true,
   learnerQueueBytes: true,
+  committedBytes: true,
   maxConcurrentSyncs: true,
   maxTimeToWaitForEpoch: true,
   leaderServes: true,

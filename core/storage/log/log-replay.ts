@@ -3,7 +3,6 @@
  * processTransaction), and detects missing txns. txn-log-reader.ts splits the files into entries.
  */
 import type { Context, Millis } from "../../actor.ts";
-import { Deque } from "../../base/deque.ts";
 import type { SessionId } from "../../base/ids.ts";
 import { cite } from "../../base/manual.ts";
 import { ZXID_ZERO, counterOf, epochOf, formatZxid } from "../../base/zxid.ts";
@@ -11,7 +10,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
 import type { Limits } from "../../limits.ts";
-import { limitsOf } from "../../limits.ts";
+import { committedLimitsOf, limitsOf } from "../../limits.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { TxnRewrite } from "../../planted/storage.ts";
 import { plantedReplay } from "../../planted/storage.ts";
@@ -29,6 +28,7 @@ import { SNAPSHOT_DIRECTORY, displayName, isCompressedLog, largerThanAllowed, sn
 import type { LogFile, SnapshotFile } from "../disk/files.ts";
 import { progressLog } from "../disk/progress.ts";
 import type { SnapshotDigest } from "../snapshot/snapshot-reader.ts";
+import { LastTxns } from "./last-txns.ts";
 import type { TornTail } from "./torn-tail.ts";
 import { findTornTail } from "./torn-tail.ts";
 import type { LogStep } from "./txn-log-reader.ts";
@@ -117,7 +117,7 @@ export class LogReplay {
   readonly #input: ReplayInput;
   readonly #limits: Limits;
   readonly #lengthMax: number;
-  readonly #committed: Deque<LoggedTxn> = new Deque();
+  readonly #committed: LastTxns;
   readonly #entryReader: Reader;
   readonly #planted: TxnRewrite | undefined;
   /** Newest first. */
@@ -142,6 +142,7 @@ export class LogReplay {
     this.#mustReach = input.mustReach.toSorted((a, b) => b.zxid - a.zxid);
     this.#planted = plantedReplay(input.bugs);
     this.#limits = limitsOf(config);
+    this.#committed = new LastTxns(committedLimitsOf(config));
     this.#lengthMax = config.juteMaxBuffer + config.juteMaxBufferExtra;
     this.#entryReader = new Reader(new Uint8Array(0), 0, 0, this.#lengthMax);
     this.#lastZxid = input.tree.lastProcessedZxid;
@@ -177,9 +178,7 @@ export class LogReplay {
   }
 
   takeCommitted(): LoggedTxn[] {
-    const committed: LoggedTxn[] = [];
-    for (let txn = this.#committed.shift(); txn !== undefined; txn = this.#committed.shift()) committed.push(txn);
-    return committed;
+    return this.#committed.take();
   }
 
   get #log(): LogFile {
@@ -190,6 +189,7 @@ export class LogReplay {
   #applyChunk(cx: Context, reader: TxnLogReader): boolean {
     let step = reader.next();
     for (; step === "entry"; step = reader.next()) this.#onEntry(cx, reader);
+    this.#committed.endChunk(reader.bytes.length);
     return step === "more";
   }
 
@@ -260,12 +260,8 @@ export class LogReplay {
     this.firstReplayed ??= zxid;
     this.#compareDigest(cx, zxid, digest);
     // The txn is too long to send, so a learner that lacks it gets a snapshot.
-    if (end - start > this.#lengthMax) this.#committed.clear();
-    else this.#committed.push({ zxid, payload: bytes.subarray(start, end) });
-    if (this.#committed.length > this.#limits.committedTxns) {
-      this.#limits.crossed?.("committedTxns");
-      this.#committed.shift();
-    }
+    if (end - start > this.#lengthMax) this.#committed.take();
+    else this.#committed.push(zxid, bytes.subarray(start, end));
   }
 
   /** Skips txns that were already replayed, as from a copy of a log. Java applies them again, on top of later ones. */

@@ -53,7 +53,7 @@ export interface Recovered {
   readonly sessions: Map<SessionId, Millis>;
   /** The tree's lastProcessedZxid; -1 when the data may be missing (nothing found, and db.autocreate is off). */
   readonly lastZxid: Zxid;
-  /** The last txns replayed, at most commitLogCount, oldest first, for learners that need a DIFF. */
+  /** The last txns replayed, as many as the committed log holds, oldest first, for learners that need a DIFF. */
   readonly committed: readonly LoggedTxn[];
   readonly snapshot: FileName | undefined;
   /** Newer snapshots, which did not load. */

@@ -7,6 +7,7 @@ import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { ServerConfig } from "../../../core/config.ts";
+import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { bugsOf } from "../../../core/mutants.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
@@ -15,6 +16,7 @@ import type { Txn, TxnHeader } from "../../../core/protocol/txns.ts";
 import type { Recovered } from "../../../core/storage/startup/recovery.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot/snapshot-writer.ts";
 import { TxnLog } from "../../../core/storage/log/txn-log.ts";
+import { zxidIn } from "../../../core/storage/log/txn-log-reader.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { NO_LISTENER, NO_NODE } from "../../../core/tree/data-tree.ts";
 import { ascii, joined } from "../../support/bytes.ts";
@@ -176,6 +178,36 @@ test("recovery: committed txns and sessions survive a crash, and uncommitted one
   expect(again.digestMismatches).toBe(0);
   const few = recovered(keeper.disk, configWith({ limits: { committedTxns: 2 } }));
   expect(few.committed.map(({ zxid }) => zxid)).toEqual([3, 4]);
+});
+
+/** The memory that the recovered txns keep alive. */
+function pinnedBy({ committed }: Recovered): number {
+  return [...new Set(committed.map(({ payload }) => payload.buffer))].reduce((sum, one) => sum + one.byteLength, 0);
+}
+
+test.each([22_000, 37_000])("recovery: of txns of %i bytes, it keeps `learnerQueueBytes` in memory", (length) => {
+  const keeper = start();
+  keeper.create("/a");
+  for (let version = 1; version <= 20; version++)
+    keeper.write({ type: OpCode.setData, path: "/a", data: new Uint8Array(length), version });
+  keeper.commit();
+  // A chunk holds one txn. The shorter ones fill half of it.
+  const ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, learnerQueueBytes: 300_000 };
+  const again = recovered(keeper.disk, configWith({ ensemble, limits: { logChunkBytes: 43_000 } }));
+  expect(again.committed).toHaveLength(Math.floor(300_000 / again.committed[0].payload.length));
+  expect(again.committed.at(-1).zxid).toBe(21);
+  expect(pinnedBy(again)).toBeLessThan(1.2 * 300_000);
+});
+
+test("recovery: the txns of short logs do not keep the padding of those logs in memory", () => {
+  const keeper = start(new MemoryDisk(), configWith({ preAllocSize: 2 ** 20 }));
+  for (let i = 0; i < 10; i++) {
+    keeper.createDurably(`/n${i}`);
+    keeper.log.roll();
+  }
+  const again = recovered(keeper.disk);
+  expect(again.committed.map(({ payload }) => zxidIn(payload, 0))).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+  expect(pinnedBy(again)).toBeLessThan(10_000);
 });
 
 test("recovery: a log torn anywhere after the last commit does not prevent a start, and its zxids are reused", () => {

@@ -6,7 +6,7 @@ export const PAYLOAD = new Uint8Array(1);
 
 /** A leader whose committed log has `zxids`, after `base`. */
 export function leader(base: Zxid, zxids: readonly Zxid[]): CommittedLog {
-  const log = new CommittedLog(500, [], base);
+  const log = new CommittedLog({ committedTxns: 500, committedBytes: Infinity }, [], base);
   for (const zxid of zxids) log.add(zxid, PAYLOAD);
   return log;
 }

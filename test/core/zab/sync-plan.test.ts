@@ -76,7 +76,7 @@ describe("choosing between DIFF, TRUNC and SNAP", () => {
   });
   test("after recovery, the zxid that precedes the in-memory committed log is not assumed to be known", () => {
     const recovered = new CommittedLog(
-      500,
+      { committedTxns: 500, committedBytes: Infinity },
       stretch(2, 5, 9).map((zxid) => ({ zxid, payload: PAYLOAD })),
       z("2:9"),
     );
