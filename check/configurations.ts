@@ -4,6 +4,8 @@
  * an entry stores only the words of the bit set that are neither full nor empty: about twenty bytes. An operation is
  * "definite" if it got a reply, and "unknown" if not.
  */
+import { willAllocate } from "./memory.ts";
+
 const FULL = -1;
 const SLOTS_FIRST = 64;
 const WORDS_FIRST = 512;
@@ -91,6 +93,7 @@ export class Configurations {
   #append(hash: number, state: number, inRow: number): void {
     const placed = this.#placed;
     const length = HEAD_WORDS + (this.#high - this.#low + 1) + (placed.length - this.#definiteWords);
+    willAllocate(4 * length);
     if (this.#used + length > this.#words.length) {
       const words = new Int32Array(Math.max(this.#words.length * 2, this.#used + length));
       words.set(this.#words);

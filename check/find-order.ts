@@ -4,6 +4,7 @@ import { assertWellFormed } from "./history.ts";
 import type { Model, Part } from "./model.ts";
 import { PartSearch } from "./part-search.ts";
 import type { Verdict } from "./verdict.ts";
+import { willAllocate } from "./memory.ts";
 
 /** Limits of {@link findOrder}. */
 export interface SearchLimits {
@@ -59,9 +60,11 @@ function merged<Input, Output>(orders: readonly (readonly Operation<Input, Outpu
   for (const order of orders) {
     let instant = -Infinity;
     for (const operation of order) {
+      willAllocate(96);
       instant = Math.max(instant, operation.called);
       placed.push({ operation, instant });
     }
   }
+  willAllocate(24 * placed.length);
   return placed.sort((a, b) => a.instant - b.instant).map(({ operation }) => operation);
 }

@@ -1,4 +1,5 @@
 /** A history of calls and their results: the input of the linearizability checkers `findOrder` and `verifyOrder`. */
+import { willAllocate } from "./memory.ts";
 
 /** Names one sequential client. */
 export type Process = number | string;
@@ -58,11 +59,13 @@ export function assertWellFormed({ operations, pipelined = false }: History): vo
     latest = called;
   }
   if (pipelined) return;
+  willAllocate(32 * operations.length);
   const indices = [...operations.keys()];
   if (!sorted) indices.sort((a, b) => operations[a]!.called - operations[b]!.called);
   const answered = new Map<Process, number>();
   for (const index of indices) {
     const { process, called, returned } = operations[index]!;
+    willAllocate(64);
     const before = answered.get(process);
     if (before !== undefined && called < before) {
       const complaint = `process ${process} called at ${called}, while it waited for an answer that came at ${before}`;

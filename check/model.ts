@@ -1,4 +1,5 @@
 import type { Operation } from "./history.ts";
+import { willAllocate } from "./memory.ts";
 
 /**
  * A sequential specification, made of pure, synchronous functions. The next state depends on the state and the input
@@ -44,11 +45,13 @@ export function partitionByKey<Input extends { readonly key?: string | number },
 ): Part<Input, Output>[] {
   const parts = new Map<string | number | undefined, Operation<Input, Output>[]>();
   for (const operation of operations) {
+    willAllocate(64);
     const { key } = operation.input;
     const part = parts.get(key);
     if (part === undefined) parts.set(key, [operation]);
     else part.push(operation);
   }
+  willAllocate(128 * parts.size);
   return Array.from(parts, ([key, part]) => ({
     name: key === undefined ? "" : `key ${key}`,
     operations: part,

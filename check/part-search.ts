@@ -18,6 +18,7 @@ import { START, Timeline } from "./timeline.ts";
 import { findTwins } from "./twins.ts";
 import type { Violation } from "./verdict.ts";
 import { describe, printable } from "./verdict.ts";
+import { willAllocate } from "./memory.ts";
 
 /** How many placed and how many pending operations a report shows. */
 const LINES = 5;
@@ -73,6 +74,7 @@ export class PartSearch<State, Input, Output> {
     model: Model<State, Input, Output>,
     { name, operations, before = [], outputsNarrow = false }: Part<Input, Output>,
   ) {
+    willAllocate(2048 + 64 * operations.length);
     const isRead = ({ input, output }: Operation<Input, Output>): boolean => model.isRead?.(input, output) ?? false;
     const answered = operations.filter(({ returned }) => returned !== Infinity).sort(byCall);
     const unanswered = operations.filter((one) => one.returned === Infinity && !isRead(one)).sort(byCall);
@@ -116,11 +118,13 @@ export class PartSearch<State, Input, Output> {
 
   /** After `run` returned true: the operations that took effect, in order. */
   order(): Operation<Input, Output>[] {
+    willAllocate(32 * this.#depth);
     return Array.from(this.#placed.subarray(0, this.#depth), (i) => this.#operations[i]!);
   }
 
   /** After `run` returned false: the result that cannot be explained, and the longest valid order. */
   violation(): Violation<Input, Output> {
+    willAllocate(96 * this.#operations.length);
     const culprit = this.#operations[this.#furthest]!;
     const line = (i: number): string => `  ${describe(this.#operations[i]!, this.#model)}`;
     const longest = this.#longest!;
@@ -292,6 +296,7 @@ export class PartSearch<State, Input, Output> {
     const key = this.#model.keyOf === undefined ? state : this.#model.keyOf(state);
     let number = this.#numbers.get(key);
     if (number === undefined) {
+      willAllocate(typeof key === "string" ? 2 * key.length : 0);
       number = this.#states.push(state) - 1;
       this.#numbers.set(key, number);
     }

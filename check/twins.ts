@@ -5,6 +5,7 @@
  */
 import type { Operation } from "./history.ts";
 import { textOf } from "./values.ts";
+import { willAllocate } from "./memory.ts";
 
 /**
  * For each operation, the twin that precedes it if both are candidates, or -1. `operations` are in call order, the
@@ -16,6 +17,7 @@ export function findTwins(
   answered: number,
   isRead: (operation: number) => boolean,
 ): Int32Array {
+  willAllocate(32 * operations.length);
   const twins = new Int32Array(operations.length).fill(-1);
   const byReturn = [...operations.keys()].sort((a, b) =>
     operations[a]!.returned === operations[b]!.returned ? a - b : operations[a]!.returned - operations[b]!.returned,

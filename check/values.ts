@@ -1,4 +1,6 @@
 /** Deep equality and a canonical text form for the values in a history. */
+import { willAllocate } from "./memory.ts";
+
 /** A JSON value. */
 export type Value = null | boolean | number | string | readonly Value[] | { readonly [name: string]: Value };
 
@@ -13,6 +15,7 @@ export function sameValue(a: unknown, b: unknown): boolean {
 
 /** JSON with sorted keys. Undefined and other non-JSON values get their own notation. */
 export function textOf(value: unknown): string {
+  willAllocate(64 + (typeof value === "string" ? 4 * value.length : Array.isArray(value) ? 32 * value.length : 0));
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value !== "object" || value === null) return String(value);
   if (Array.isArray(value)) return `[${value.map(textOf).join(",")}]`;

@@ -28,11 +28,13 @@ export interface Violation<Input = unknown, Output = unknown> {
   readonly concurrent?: readonly Operation<Input, Output>[];
 }
 
-/** The search reached its limit without a result. Raise {@link SearchLimits.steps}. */
+/** The search reached a limit without a result. Raise {@link SearchLimits.steps}, unless it is `outOfMemory`. */
 export interface Undecided {
   readonly kind: "undecided";
   /** The number of model steps taken. */
   readonly steps: number;
+  /** The check ended because it would have filled the memory. A larger heap lets it go on. */
+  readonly outOfMemory?: true;
 }
 
 /** Formats an operation as one line: process, input, output and times. */

@@ -12,6 +12,7 @@ import { assertWellFormed, HistoryError } from "./history.ts";
 import type { Model } from "./model.ts";
 import type { Verdict, Violation } from "./verdict.ts";
 import { describe, printable } from "./verdict.ts";
+import { willAllocate } from "./memory.ts";
 
 /** api/functions.ts describes it. */
 export function verifyOrder<State, Input, Output>(
@@ -21,6 +22,7 @@ export function verifyOrder<State, Input, Output>(
 ): Verdict<Input, Output> {
   assertWellFormed(history);
   const { operations } = history;
+  willAllocate(32 * operations.length);
   const order: Operation<Input, Output>[] = [];
   const unplaced: Operation<Input, Output>[] = [];
   for (const [index, operation] of operations.entries()) {
@@ -47,6 +49,7 @@ function findPlaces<State, Input, Output>(
   model: Model<State, Input, Output>,
   limits: SearchLimits,
 ): Verdict<Input, Output> {
+  willAllocate(256 * (order.length + unplaced.length));
   const originals = new Map<Operation<Input, Output>, Operation<Input, Output>>();
   for (const [place, operation] of order.entries()) {
     originals.set({ ...operation, called: place, returned: place }, operation);

@@ -17,13 +17,15 @@ export class CheckedModel<State, Input, Output> implements Model<State, Input, O
   declare readonly describe?: (input: Input, output: Output | undefined) => string;
   declare readonly describeState?: (state: State) => string;
   readonly #model: Model<State, Input, Output>;
+  readonly #onStep: () => void;
   #initial: State | undefined;
   #rejection: Rejection;
   #hasKey = false;
   readonly #statesWithoutKey: Set<State> = new Set();
 
-  constructor(model: Model<State, Input, Output>) {
+  constructor(model: Model<State, Input, Output>, onStep: () => void) {
     this.#model = model;
+    this.#onStep = onStep;
     this.#rejection = builtInOf(model) !== undefined ? CORRECT : { kind: "unseen" };
     if (model.describe) this.describe = model.describe.bind(model);
     if (model.describeState) this.describeState = model.describeState.bind(model);
@@ -35,6 +37,7 @@ export class CheckedModel<State, Input, Output> implements Model<State, Input, O
   }
 
   step(state: State, input: Input, output: Output | undefined): State | undefined {
+    this.#onStep();
     const after = synchronous("step", this.#model.step(state, input, output));
     if (after === undefined) this.#rejection = CORRECT;
     else if (this.#rejection.kind === "unseen" && this.#looksLikeRejection(state, input, after))

@@ -8,11 +8,19 @@ import { forLargeStates } from "../models/large-states.ts";
 import { MODELS } from "../models/table.ts";
 import type { Verdict } from "../verdict.ts";
 import * as verifying from "../verify-order.ts";
-import { validateArguments, warnOfInvalidOrder, warnOfUnchecked } from "./arguments.ts";
+import { builtInOf, validateArguments, warnOfInvalidOrder, warnOfUnchecked } from "./arguments.ts";
 import { CheckedModel } from "./checked-model.ts";
+import { willAllocate } from "../memory.ts";
+import { withinHeap } from "./heap.ts";
+
+/** The built-in models announce their larger allocations. */
+const STEP_BYTES = 256;
+/** A caller's states may have any size, so the heap is measured every 8 steps. */
+const OWN_STEP_BYTES = 32 * 1024;
 
 /**
- * Searches for a linearization of `history`. The search can take exponential time, so it stops at a limit.
+ * Searches for a linearization of `history`. The search can take exponential time and memory, so it stops at a limit of
+ * steps, and before it fills Node's heap.
  *
  * @throws {HistoryError} if the history is malformed.
  * @throws {TypeError} if an argument has the wrong type, or the model is asynchronous.
@@ -51,13 +59,23 @@ function runChecked<State, Input, Output>(
 ): Verdict<Input, Output> {
   validateArguments(history, model, limits);
   const isBuiltIn = Object.values(MODELS).some((known) => known.model === model);
-  assertWellFormed(history);
-  const equivalent = forLargeStates(model, history.operations) as Model<unknown, Input, Output>;
-  const checked = isBuiltIn ? undefined : new CheckedModel(equivalent);
-  const verdict = check(history, checked ?? equivalent, limits);
-  if (verdict.kind === "linearizable") {
-    warnOfUnchecked(history, model);
-    checked?.warnOfSuspectResults();
-  }
-  return verdict;
+  const stepBytes = builtInOf(model) === undefined ? OWN_STEP_BYTES : STEP_BYTES;
+  let steps = 0;
+  const onStep = (): void => {
+    willAllocate(stepBytes);
+    steps++;
+  };
+  const verdict = withinHeap(() => {
+    assertWellFormed(history);
+    const equivalent = forLargeStates(model, history.operations) as Model<unknown, Input, Output>;
+    const checked = isBuiltIn ? undefined : new CheckedModel(equivalent, onStep);
+    const step: typeof equivalent.step = (state, input, output) => (onStep(), equivalent.step(state, input, output));
+    const found = check(history, checked ?? { ...equivalent, step }, limits);
+    if (found.kind === "linearizable") {
+      warnOfUnchecked(history, model);
+      checked?.warnOfSuspectResults();
+    }
+    return found;
+  });
+  return verdict ?? { kind: "undecided", steps, outOfMemory: true };
 }

@@ -5,6 +5,7 @@
  */
 import type { Value } from "../values.ts";
 import { byUnit, textOf } from "../values.ts";
+import { willAllocate } from "../memory.ts";
 
 /** A history file is malformed. The message starts with the line number. */
 export class FormatError extends Error {
@@ -38,7 +39,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "/": "/",
 };
 const CHARACTERS: Readonly<Record<string, string>> = { newline: "\n", space: " ", tab: "\t", return: "\r" };
-const GAP = { json: /(?:[ \t\n\r]+|\/\/.*|\/\*[^]*?\*\/)*/y, edn: /(?:[\s,]|;[^\n]*)*/y };
+/** Each repetition of a group takes stack, so a long gap is matched in pieces. */
+const GAP = { json: /(?:[ \t\n\r]+|\/\/.*|\/\*[^]*?\*\/){0,1000}/y, edn: /(?:[\s,]+|;[^\n]*){0,1000}/y };
 const TOKEN = { json: /[^\s,:[\]{}"/]+/y, edn: /\\[^][^\s,()[\]{}";]*|[^\s,()[\]{}";]+/y };
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const PLAIN_TEXT = /[^"\\]*/y;
@@ -84,12 +86,12 @@ export class DataReader {
 
   /** The next character; empty at the end. */
   peek(): string {
-    this.#match(GAP[this.#notation]);
+    this.#skipGap();
     // A discarded form (`#_`) counts as whitespace.
     while (this.#notation === "edn" && this.#text.startsWith("#_", this.#at)) {
       this.#at += 2;
       this.#nested(() => this.value());
-      this.#match(GAP.edn);
+      this.#skipGap();
     }
     return this.#text.charAt(this.#at);
   }
@@ -102,6 +104,7 @@ export class DataReader {
 
   /** @throws {FormatError} */
   value(): Value {
+    willAllocate(64);
     const next = this.peek();
     if (next === "") throw this.error("the file ends where a value should be");
     if (next === '"') return this.#string();
@@ -116,6 +119,10 @@ export class DataReader {
   error(problem: string): FormatError {
     const column = this.#at - this.#text.slice(0, this.#at).lastIndexOf("\n");
     return new FormatError(this.line, problem, column);
+  }
+
+  #skipGap(): void {
+    while (this.#match(GAP[this.#notation]).length >= 1000) continue;
   }
 
   #match(pattern: RegExp): string {
@@ -158,6 +165,7 @@ export class DataReader {
       this.#expectInJson(":");
       items.push(this.value());
     }
+    willAllocate((isMap ? 64 : 0) * items.length);
     if (isMap) return Object.fromEntries(pairsOf(items));
     // A set is written in any order.
     return opening === "#{" ? items.sort((a, b) => byUnit(textOf(a), textOf(b))) : items;
@@ -185,6 +193,7 @@ export class DataReader {
     this.#at++;
     let whole = "";
     for (;;) {
+      willAllocate(64);
       whole += this.#matchValue(PLAIN_TEXT);
       const end = this.#text.charAt(this.#at++);
       if (end === '"') return whole;

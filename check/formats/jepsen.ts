@@ -6,6 +6,7 @@ import type { Value } from "../values.ts";
 import { isRecord, textOf } from "../values.ts";
 import { DataReader, FormatError, UndecodedError } from "./data-reader.ts";
 import type { MutableOperation, Recorded } from "./recorded.ts";
+import { willAllocate } from "../memory.ts";
 
 /** Operations whose value is the input. Operations with other names have maps as values. */
 export const STORING: readonly string[] = ["write", "cas", "put", "append", "enqueue"];
@@ -50,10 +51,9 @@ export function readEdn(text: string): Recorded {
 /** @throws {FormatError} */
 export function readTable(text: string): Recorded {
   const events: Event[] = [];
-  for (const [index, row] of text.split(/\r?\n/).entries()) {
+  for (const [line, row] of linesOf(text)) {
     const [, process, type, f, value = "nil"] = TABLE_LINE.exec(row) ?? [];
     if (type === undefined) continue;
-    const line = index + 1;
     const read = (notation: string): Value => {
       const reader = new DataReader(notation, "edn");
       return reader.peek() === "" ? null : reader.value();
@@ -77,11 +77,21 @@ export function readTable(text: string): Recorded {
   return pairUp(events);
 }
 
+/** One at a time, because most lines of a log are no events. */
+function* linesOf(text: string): Generator<[line: number, row: string]> {
+  for (let [line, from] = [1, 0]; from < text.length; line++) {
+    const end = text.indexOf("\n", from);
+    yield [line, end < 0 ? text.slice(from) : text.slice(from, text[end - 1] === "\r" ? end - 1 : end)];
+    from = end < 0 ? text.length : end + 1;
+  }
+}
+
 /**
  * Pairs each call with its completion. An event's time is its line number, or slightly more if it shares a line. File
  * order is used because several events can have the same `:time`.
  */
 function pairUp(events: readonly Event[]): Recorded {
+  willAllocate(24 * events.length);
   const clients = events.filter(({ process }) => typeof process === "number");
   const isKeyed = haveTuples(clients);
   const begun = new Map<Value, { readonly call: Event; readonly operation: MutableOperation }>();
@@ -89,6 +99,7 @@ function pairUp(events: readonly Event[]): Recorded {
   const failed = new Set<Event>();
   let now = 0;
   for (const event of clients) {
+    willAllocate(256);
     now = Math.max(now + 1, event.line);
     const process = event.process as number;
     const { line, type, f } = event;
@@ -118,6 +129,7 @@ function pairUp(events: readonly Event[]): Recorded {
     open.operation.output = isRefused ? false : answerOf(f, value);
     if (typeof event.order === "number") open.operation.order = event.order;
   }
+  willAllocate(32 * calls.length);
   const happened = calls.filter(({ call }) => !failed.has(call));
   if (calls.length > 0 && happened.length === 0) {
     const problem = `every operation failed (${calls.length} with :fail), so there is nothing to check`;
@@ -162,6 +174,7 @@ function nameOf(f: Value | undefined): string {
 }
 
 function withoutColons(value: Value): Value {
+  willAllocate(64);
   if (Array.isArray(value)) return value.map(withoutColons);
   if (!isRecord(value)) return value;
   return Object.fromEntries(

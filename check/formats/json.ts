@@ -8,6 +8,8 @@ import type { Value } from "../values.ts";
 import { isRecord, textOf } from "../values.ts";
 import { DataReader, FormatError } from "./data-reader.ts";
 import type { MutableOperation, Recorded } from "./recorded.ts";
+import { joinLines } from "./recorded.ts";
+import { willAllocate } from "../memory.ts";
 
 const FIELDS = ["process", "called", "returned", "input", "output", "order"];
 const HEADER_FIELDS = ["model", "pipelined"];
@@ -41,8 +43,9 @@ export function writeJson({ operations, pipelined = false }: History, model?: st
   for (const { process, called, returned, input, output, order } of operations) {
     const answer = returned === Infinity ? {} : { returned };
     lines.push(JSON.stringify({ process, called, ...answer, input, output, order }));
+    willAllocate(2 * lines.at(-1)!.length);
   }
-  return lines.map((line) => `${line}\n`).join("");
+  return joinLines(lines);
 }
 
 function readHeader(header: Readonly<Record<string, unknown>>, line: number): Pick<Recorded, "model" | "pipelined"> {

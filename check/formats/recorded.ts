@@ -1,5 +1,6 @@
 import type { Operation, Process } from "../history.ts";
 import type { Value } from "../values.ts";
+import { willAllocate } from "../memory.ts";
 
 /** A history read from a file. */
 export interface Recorded {
@@ -11,6 +12,12 @@ export interface Recorded {
   readonly model: string | undefined;
   /** The line of each operation, from 1. */
   readonly lines: readonly number[];
+}
+
+/** The text of a file. */
+export function joinLines(lines: readonly string[]): string {
+  willAllocate(lines.reduce((bytes, line) => bytes + 2 * line.length + 16, 0));
+  return [...lines, ""].join("\n");
 }
 
 /** The mutable form, used while parsing. */

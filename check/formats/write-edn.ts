@@ -2,6 +2,8 @@
 import type { History, Operation, Process } from "../history.ts";
 import { isRecord } from "../values.ts";
 import { ASKING, STORING } from "./jepsen.ts";
+import { willAllocate } from "../memory.ts";
+import { joinLines } from "./recorded.ts";
 
 const KEYWORD = /^:[\w.*+!?<>=-]+$/;
 
@@ -10,6 +12,7 @@ const KEYWORD = /^:[\w.*+!?<>=-]+$/;
  * at a time and ends at an unanswered call. A process that breaks these rules is written as several.
  */
 export function writeEdn({ operations }: History): string {
+  willAllocate(192 * operations.length);
   const events = operations.flatMap((operation) => [
     { operation, isCall: true, instant: operation.called },
     { operation, isCall: false, instant: operation.returned },
@@ -17,23 +20,22 @@ export function writeEdn({ operations }: History): string {
   // Intervals that touch count as overlapping, so at equal times calls come first.
   events.sort((a, b) => (a.instant === b.instant ? Number(b.isCall) - Number(a.isCall) : a.instant - b.instant));
   const processes = new Processes();
-  return events
-    .map(({ operation, isCall, instant }, index) => {
-      const { input, output, returned, order } = operation;
-      const { f = "call", key, ...given } = isRecord(input) ? input : { value: input };
-      const isRefused = !isCall && returned !== Infinity && f === "cas" && output === false;
-      const answer = returned === Infinity ? ":info" : isRefused ? ":fail" : ":ok";
-      const hasResult = !isCall && returned !== Infinity && output !== undefined && !STORING.includes(String(f));
-      const fields = [`:process ${processes.numberOf(operation, isCall)}`, `:type ${isCall ? ":invoke" : answer}`];
-      fields.push(`:f :${String(f)}`);
-      if (key !== undefined) fields.push(`:key ${ednOf(key)}`);
-      fields.push(`:value ${ednOf(hasResult ? resultOf(String(f), output) : argument(given))}`, `:index ${index}`);
-      if (instant !== Infinity) fields.push(`:time ${instant}`);
-      if (isRefused) fields.push(":refused true");
-      if (!isCall && order !== undefined) fields.push(`:order ${order}`);
-      return `{${fields.join(", ")}}\n`;
-    })
-    .join("");
+  const lines = events.map(({ operation, isCall, instant }, index) => {
+    const { input, output, returned, order } = operation;
+    const { f = "call", key, ...given } = isRecord(input) ? input : { value: input };
+    const isRefused = !isCall && returned !== Infinity && f === "cas" && output === false;
+    const answer = returned === Infinity ? ":info" : isRefused ? ":fail" : ":ok";
+    const hasResult = !isCall && returned !== Infinity && output !== undefined && !STORING.includes(String(f));
+    const fields = [`:process ${processes.numberOf(operation, isCall)}`, `:type ${isCall ? ":invoke" : answer}`];
+    fields.push(`:f :${String(f)}`);
+    if (key !== undefined) fields.push(`:key ${ednOf(key)}`);
+    fields.push(`:value ${ednOf(hasResult ? resultOf(String(f), output) : argument(given))}`, `:index ${index}`);
+    if (instant !== Infinity) fields.push(`:time ${instant}`);
+    if (isRefused) fields.push(":refused true");
+    if (!isCall && order !== undefined) fields.push(`:order ${order}`);
+    return `{${fields.join(", ")}}`;
+  });
+  return joinLines(lines);
 }
 
 class Processes {
@@ -63,12 +65,14 @@ function resultOf(f: string, output: unknown): unknown {
 }
 
 function withColons(value: unknown): unknown {
+  willAllocate(64);
   if (Array.isArray(value)) return value.map(withColons);
   if (!isRecord(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [`:${name}`, withColons(one)]));
 }
 
 function ednOf(value: unknown): string {
+  willAllocate(256 + (typeof value === "string" ? 4 * value.length : 0));
   if (value === null || value === undefined) return "nil";
   if (typeof value === "string") return KEYWORD.test(value) ? value : JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(ednOf).join(" ")}]`;

@@ -3,6 +3,7 @@
  * takes a few steps. It is a binary trie over numbered keys in which each distinct subtrie exists once (hash consing).
  */
 import { PairTable } from "./pair-table.ts";
+import { willAllocate } from "../memory.ts";
 
 /** A part of the trie: nothing (0), one entry (negative), or a fork by the next bit of the key's number (positive). */
 type Branch = number;
@@ -29,6 +30,7 @@ class Family<Value> {
 
   leaf(key: number, value: Value): Branch {
     const text = `${key} ${this.#textOf(value)}`;
+    willAllocate(2 * text.length);
     let leaf = this.#leaves.get(text);
     if (leaf === undefined) this.#leaves.set(text, (leaf = -this.#entries.push({ key, value })));
     return leaf;
@@ -97,6 +99,7 @@ export class CanonicalMap<Value> {
 
   /** A copy with another value for `key`, or without it. */
   with(key: string, value: Value | undefined): CanonicalMap<Value> {
+    willAllocate(256 + 2 * key.length);
     const { keys, names } = this.#family;
     let number = keys.get(key);
     if (number === undefined) keys.set(key, (number = names.push(key) - 1));

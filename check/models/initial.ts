@@ -10,6 +10,7 @@ import { register } from "./register.ts";
 import type { AnyModel } from "./table.ts";
 import { zookeeperWith } from "./zookeeper-initial.ts";
 import { zookeeper } from "./zookeeper.ts";
+import { willAllocate } from "../memory.ts";
 
 /**
  * A built-in model that begins with `initial`. docs/simulator/histories.md has its form for each model.
@@ -54,6 +55,7 @@ function setUpBy<State, Input, Output>(
   setUp: (inputs: readonly Input[]) => unknown[],
 ): Partial<AnyModel> {
   const begin = (part: Part<unknown, unknown>): Part<unknown, unknown> => {
+    willAllocate(512 + 64 * part.operations.length);
     const inputs = setUp(part.operations.map(({ input }) => input as Input));
     return { ...part, before: inputs.map((input) => ({ process: "initial", called: 0, returned: 0, input })) };
   };

@@ -5,7 +5,7 @@
 import type { Operation } from "../history.ts";
 import type { Model } from "../model.ts";
 import type { Value } from "../values.ts";
-import { byUnit, sameValue, textOf } from "../values.ts";
+import { byUnit, sameValue } from "../values.ts";
 import { CanonicalMap } from "./canonical-map.ts";
 import type { MapInput } from "./map.ts";
 import { map } from "./map.ts";
@@ -16,23 +16,35 @@ import { queue } from "./queue.ts";
 import { SharedQueue } from "./shared-queue.ts";
 import { withSharedText } from "./shared-text.ts";
 import type { AnyModel } from "./table.ts";
+import { willAllocate } from "../memory.ts";
+import { isLong, shortTexts } from "./short-texts.ts";
 
 /** Up to this many elements, registers or appends, a copy is cheap. */
 const COPIED_MAX = 32;
 
 /** Returns `model` itself if its states are small, or if it has a caller's own functions on states. */
 export function forLargeStates(model: AnyModel, operations: readonly Operation[]): AnyModel {
+  const hasLongValue = (): boolean => operations.some(({ input }) => isLong((input as { value?: Value }).value));
   if (isVariantOf(queue, model)) {
-    const backlog = (model as typeof queue).init().length + backlogOf(operations as Operation<QueueInput>[]);
-    return backlog > COPIED_MAX ? withSharedQueue(model as typeof queue) : model;
+    willAllocate(32 * operations.length);
+    const initial = (model as typeof queue).init();
+    const backlog = initial.length + backlogOf(operations as Operation<QueueInput>[]);
+    return backlog > COPIED_MAX || initial.some(isLong) || hasLongValue()
+      ? withSharedQueue(model as typeof queue)
+      : model;
   }
   if (isVariantOf(multiRegister, model) && model.init === multiRegister.init) {
-    const names = operations.flatMap(({ input }) => (input as MultiRegisterInput).value.map(([, name]) => name));
-    return new Set(names).size > COPIED_MAX ? withSharedRegisters(model as typeof multiRegister) : model;
+    const names = new Set<RegisterAccess[1]>();
+    const isLarge = operations.some(({ input }) =>
+      (input as MultiRegisterInput).value.some(([, name, value]) => names.add(name).size > COPIED_MAX || isLong(value)),
+    );
+    return isLarge ? withSharedRegisters(model as typeof multiRegister) : model;
   }
   if (isVariantOf(map, model)) {
     const appends = operations.filter(({ input }) => (input as MapInput).f === "append");
-    return appends.length > COPIED_MAX ? withSharedText(model as typeof map) : model;
+    return appends.length > COPIED_MAX || (appends.length > 0 && hasLongValue())
+      ? withSharedText(model as typeof map)
+      : model;
   }
   return model;
 }
@@ -74,7 +86,7 @@ function withSharedRegisters(
 ): Model<CanonicalMap<Value>, MultiRegisterInput, readonly RegisterAccess[]> {
   return {
     ...model,
-    init: () => CanonicalMap.empty<Value>(textOf),
+    init: () => CanonicalMap.empty<Value>(shortTexts()),
     step: (state, input, output) =>
       runTxn(state, input, output, (registers, name, value) => registers.with(name, value ?? undefined)),
     keyOf: (state) => state.id,

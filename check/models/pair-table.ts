@@ -17,13 +17,13 @@ export class PairTable {
   }
 
   numberOf(first: number, second: number): number {
+    if (2 * (this.#count + 1) === this.#pairs.length) this.#grow();
     const slot = this.#slotOf(first, second);
     if (this.#slots[slot] !== 0) return this.#slots[slot]!;
     const pair = ++this.#count;
     this.#slots[slot] = pair;
     this.#pairs[2 * pair] = first;
     this.#pairs[2 * pair + 1] = second;
-    if (2 * (pair + 1) === this.#pairs.length) this.#grow();
     return pair;
   }
 
@@ -38,8 +38,9 @@ export class PairTable {
   #grow(): void {
     const pairs = new Int32Array(2 * this.#pairs.length);
     pairs.set(this.#pairs);
-    this.#pairs = pairs;
+    // An allocation may fail, and the table of a model's initial state is used again after that.
     this.#slots = new Int32Array(pairs.length);
+    this.#pairs = pairs;
     for (let pair = 1; pair <= this.#count; pair++)
       this.#slots[this.#slotOf(this.member(pair, 0), this.member(pair, 1))] = pair;
   }

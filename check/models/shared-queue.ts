@@ -4,7 +4,7 @@
  */
 import { mix } from "../configurations.ts";
 import type { Value } from "../values.ts";
-import { textOf } from "../values.ts";
+import { shortTexts } from "./short-texts.ts";
 
 /** An element, linked to those that were enqueued before it. */
 class Cell {
@@ -43,6 +43,7 @@ class Cell {
 
 /** The interning tables that all versions of one queue share. */
 interface Family {
+  readonly textOf: (value: Value) => string;
   readonly valueIds: Map<string, number>;
   /** By hash. After a collision, a version takes the next free number. */
   readonly versions: Map<number, SharedQueue>;
@@ -62,7 +63,12 @@ export class SharedQueue {
   }
 
   static of(values: readonly Value[]): SharedQueue {
-    let queue = new SharedQueue({ valueIds: new Map(), versions: new Map() }, new Cell(null, 0), 0, 0);
+    let queue = new SharedQueue(
+      { textOf: shortTexts(), valueIds: new Map(), versions: new Map() },
+      new Cell(null, 0),
+      0,
+      0,
+    );
     for (const value of values) queue = queue.with(value);
     return queue;
   }
@@ -73,7 +79,7 @@ export class SharedQueue {
   }
 
   with(value: Value): SharedQueue {
-    const { valueIds } = this.#family;
+    const { textOf, valueIds } = this.#family;
     const text = textOf(value);
     const valueId = valueIds.get(text) ?? valueIds.size;
     valueIds.set(text, valueId);

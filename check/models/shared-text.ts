@@ -4,6 +4,7 @@ import type { Value } from "../values.ts";
 import { textOf } from "../values.ts";
 import type { MapInput, MapOutput } from "./map.ts";
 import { map } from "./map.ts";
+import { willAllocate } from "../memory.ts";
 
 const KEY_MAX = 128;
 
@@ -21,6 +22,8 @@ export function withSharedText(model: typeof map): Model<State, MapInput, MapOut
     ...model,
     init: () => stateOf(model.init(), new Map()),
     step(state, input, output) {
+      // The comparison with an output copies the text.
+      if (typeof output === "string") willAllocate(2 * output.length);
       const value = map.step(state.value, input, output);
       if (value === undefined) return undefined;
       if (input.f === "get") return state;
@@ -40,6 +43,7 @@ function stateOf(value: Value, beginnings: State["beginnings"]): State {
 
 /** A key is replaced by a number whenever it is full, so the result does not depend on how the text was divided. */
 function extend(key: string, text: string, beginnings: State["beginnings"]): string {
+  willAllocate(4 * text.length);
   let head = key;
   let from = 0;
   while (head.length + text.length - from >= KEY_MAX) {

@@ -6,6 +6,7 @@ import { parentOf, partitionNodes } from "./zookeeper-parts.ts";
 import { mayReachMinusOne, withEitherLeader } from "./zookeeper-versions.ts";
 import type { InitialNode } from "./zookeeper.ts";
 import { treeWith, zookeeper } from "./zookeeper.ts";
+import { willAllocate } from "../memory.ts";
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 /** A version is negative after 2^31 writes. */
@@ -24,6 +25,7 @@ export function zookeeperWith(
   const nodes = new Map<string, InitialNode>();
   const add = (path: string): void => {
     if (path !== "/" && !nodes.has(parentOf(path))) add(parentOf(path));
+    willAllocate(256);
     nodes.set(path, nodeOf(path, Object.hasOwn(initial, path) ? initial[path] : ""));
   };
   for (const path of Object.keys(initial)) {

@@ -8,6 +8,7 @@
 import type { Operation } from "../history.ts";
 import type { Part } from "../model.ts";
 import type { ZooKeeperInput, ZooKeeperOutput } from "./zookeeper-operations.ts";
+import { willAllocate } from "../memory.ts";
 
 type NodeOperation = Operation<ZooKeeperInput, ZooKeeperOutput>;
 
@@ -76,12 +77,14 @@ export function partitionNodes(
   }
   joinIntermediateNodes(entities.values());
   for (const [index, operation] of operations.entries()) {
+    willAllocate(512);
     const { root } = touched[index]!;
     root.part ??= { operations: [], before: new Set() };
     root.part.operations.push(operation);
   }
   const parts: Part<ZooKeeperInput, ZooKeeperOutput>[] = [];
   for (const entity of entities.values()) if (entity.parent !== undefined) addParents(entity.root, entity.parent);
+  willAllocate(128 * entities.size);
   for (const { name, part } of entities.values()) {
     if (part !== undefined) parts.push({ name, operations: part.operations, before: [...part.before] });
   }
@@ -139,6 +142,7 @@ function touch(entities: Map<string, Entity>, operation: NodeOperation): Entity 
 function find(entities: Map<string, Entity>, name: string): Entity {
   let entity = entities.get(name);
   if (entity === undefined) {
+    willAllocate(256);
     const hasParent = name.startsWith("/") && name !== "/";
     entities.set(name, (entity = new Entity(name, hasParent ? find(entities, parentOf(name)) : undefined)));
   }
@@ -148,6 +152,7 @@ function find(entities: Map<string, Entity>, name: string): Entity {
 /** The ancestors that the part needs as its setup, from the top down, except those that it checks itself. */
 function addParents(root: Entity, node: Entity): void {
   if (node.parent !== undefined) addParents(root, node.parent);
+  willAllocate(64);
   if (node.created !== undefined && node.root !== root) root.part?.before.add(node.created);
 }
 

@@ -200,7 +200,10 @@ export function linearizable<State, Input, Output>(
     // Faults may fail every call of one run. The warning never-exercised covers all runs together.
     if (operations.every(({ returned }) => returned === Infinity)) return undefined;
     const verdict = findOrder({ operations, pipelined: true }, model);
-    if (verdict.kind === "undecided") return "undecided: too many concurrent operations; use fewer processes or calls";
+    if (verdict.kind === "undecided") {
+      const cause = verdict.outOfMemory ? "Node's heap is too small for the search" : "too many concurrent operations";
+      return `undecided: ${cause}; use fewer processes or calls`;
+    }
     return verdict.kind === "violation" ? verdict.explanation : undefined;
   };
   world.runner.finalChecks.push({ property, within: 0, missing, isHistory: true });

@@ -3,12 +3,15 @@ import type { AnyModel } from "../../check/models/table.ts";
 import type { History, Operation, Verdict } from "../../check/index.ts";
 import { summarize } from "../../check/verdict.ts";
 import type { Item, Recording } from "../recording.ts";
+import { willAllocate } from "../../check/memory.ts";
+import { ITEMS_MAX } from "../recording.ts";
 
 const PREFIX_SHOWN = 4;
 /** Jepsen numbers a new process after every timeout. Beyond this many, those far from the violation share a lane. */
 const LANES_MAX = 24;
 
 export function recordHistory(title: string, { operations }: History, model: AnyModel, verdict: Verdict): Recording {
+  willAllocate(256 * operations.length);
   // A model may check rewritten copies of the operations, so they are matched by value.
   const key = ({ process, called, returned }: Operation): string => `${process} ${called} ${returned}`;
   const last = operations.reduce(
@@ -28,6 +31,7 @@ export function recordHistory(title: string, { operations }: History, model: Any
   );
   const shown = [...nearest].slice(0, LANES_MAX).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const items = operations.map((operation): Item => {
+    willAllocate(512);
     const { process, called, returned } = operation;
     const place = places.get(key(operation));
     const cause = causes.get(key(operation));
@@ -51,6 +55,8 @@ export function recordHistory(title: string, { operations }: History, model: Any
       ...(cause && { cause }),
     };
   });
+  // The page has several copies of the labels that it shows.
+  willAllocate(items.slice(0, ITEMS_MAX).reduce((bytes, { label }) => bytes + 8 * (label.length + 100), 0));
   return {
     title,
     unitless: true,
@@ -60,7 +66,11 @@ export function recordHistory(title: string, { operations }: History, model: Any
       violation?.explanation ?? (verdict.kind === "linearizable" ? "The history is linearizable." : "Undecided."),
     ],
     notes:
-      verdict.kind === "undecided" ? [`The search gave up after ${verdict.steps} steps; --steps allows more.`] : [],
+      verdict.kind === "undecided"
+        ? [
+            `The search gave up after ${verdict.steps} steps; ${verdict.outOfMemory ? "a larger heap" : "--steps"} allows more.`,
+          ]
+        : [],
     violation: culprit && {
       at: Math.min(culprit.returned, last),
       title: "linearizability",
