@@ -1,5 +1,4 @@
 /** `vivarium check <file>`: checks whether a history from any system is linearizable, and explains a violation. */
-import { readFileSync } from "node:fs";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { AnyModel } from "../check/models/table.ts";
@@ -15,10 +14,12 @@ import {
   writeEdn,
   writeJson,
 } from "../check/index.ts";
+import { HeapError, withinHeap } from "../check/api/heap.ts";
 import { DataReader } from "../check/formats/data-reader.ts";
 import { findIgnored } from "../check/models/unchecked.ts";
-import { decodeStoredText } from "../net/system/decode.ts";
+import { MORE_MEMORY, readLargeText } from "../net/system/large-file.ts";
 import { recordHistory } from "../viewer/record/history.ts";
+import type { PageData } from "../viewer/recording.ts";
 import type { PageOptions } from "./options/page.ts";
 import { writePage } from "./options/page.ts";
 import { UsageError } from "./options/usage.ts";
@@ -85,10 +86,12 @@ async function check(file: string, options: CheckOptions): Promise<number> {
   let recorded: Recorded | undefined;
   try {
     checkOutputs([{ flag: "--html", file: options.html, kind: RUN_PAGE }]);
-    recorded = readHistory(decodeStoredText(readFileSync(file === "-" ? 0 : file)));
+    recorded = readHistory(textOf(file));
     const modelName = options.model ?? recorded.model ?? guessModel(recorded);
     if (options.to !== undefined) {
-      const converted = options.to === "edn" ? writeEdn(recorded) : writeJson(recorded, modelName);
+      const converted = orRefuse("to convert this history", () =>
+        options.to === "edn" ? writeEdn(recorded!) : writeJson(recorded!, modelName),
+      );
       process.stdout.write(process.stdout.isTTY ? escapeControls(converted) : converted);
       return Exit.linearizable;
     }
@@ -107,24 +110,41 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     const verdict = (options.claimed ? verifyOrder : findOrder)(recorded, model, limits);
     const code = report(verdict, recorded, modelName!);
     const title = `${name}: ${recorded.operations.length} operations, model ${modelName}`;
-    await writePage(options, () => ({ recording: recordHistory(title, recorded!, known.model, verdict) }), console.log);
+    const draw = (): PageData => ({ recording: recordHistory(title, recorded!, known.model, verdict) });
+    await writePage(options, () => orRefuse("to draw this history", draw), console.log);
     return code;
   } catch (error) {
     if (error instanceof HistoryError)
       return printError(name, `line ${recorded!.lines[error.index]}: ${error.complaint}`);
     if (error instanceof FormatError || error instanceof UsageError) return printError(name, error.message);
-    if (error instanceof Error && "code" in error) return printError(name, `cannot be read: ${error.message}`);
+    if (error instanceof HeapError) return printError(name, `${error.message}; ${MORE_MEMORY}`);
     throw error;
   }
 }
 
+function textOf(file: string): string {
+  try {
+    return readLargeText(file === "-" ? 0 : file);
+  } catch (error) {
+    throw new UsageError(`cannot be read: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+function orRefuse<Result>(purpose: string, work: () => Result): Result {
+  const result = withinHeap(work);
+  if (result === undefined) throw new UsageError(`the heap is too small ${purpose}; ${MORE_MEMORY}`);
+  return result;
+}
+
 function beginningWith(model: AnyModel, given: string): AnyModel {
   try {
-    const text = given.startsWith("@") ? decodeStoredText(readFileSync(given.slice(1))) : given;
-    // The history's reader, so that large integers compare equal. It takes the elements of an outer list for its items.
-    const [item, ...more] = new DataReader(`[${text}\n]`, "json").items();
-    if (item === undefined || more.length > 0) throw new Error("expected one JSON value");
-    return withInitial(model, item.value as Value);
+    const text = given.startsWith("@") ? readLargeText(given.slice(1)) : given;
+    return orRefuse("for this state", () => {
+      // The history's reader, so that large integers compare equal. It takes the elements of an outer list for its items.
+      const [item, ...more] = new DataReader(`[${text}\n]`, "json").items();
+      if (item === undefined || more.length > 0) throw new Error("expected one JSON value");
+      return withInitial(model, item.value as Value);
+    });
   } catch (error) {
     throw new UsageError(`--initial: ${(error as Error).message}`);
   }
@@ -139,9 +159,11 @@ function report(verdict: Verdict, { operations }: Recorded, model: string): numb
     case "violation":
       process.stdout.write(`not linearizable (${what})\n\n${escapeControls(verdict.explanation)}\n`);
       return Exit.violation;
-    case "undecided":
-      process.stdout.write(`undecided after ${verdict.steps} steps (${what}); --steps allows more\n`);
+    case "undecided": {
+      const advice = verdict.outOfMemory ? `the memory is full; ${MORE_MEMORY}` : "--steps allows more";
+      process.stdout.write(`undecided after ${verdict.steps} steps (${what}); ${advice}\n`);
       return Exit.undecided;
+    }
   }
 }
 

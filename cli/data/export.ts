@@ -19,13 +19,14 @@ import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
 import type { ExportHead } from "../undo/format.ts";
-import { MORE_MEMORY, NODES_BYTES_MAX } from "../undo/memory.ts";
+import { NODES_BYTES_MAX } from "../undo/memory.ts";
 import { whyUnusable, writeExport } from "../undo/write.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { refuse } from "./arguments.ts";
 import * as past from "./past.ts";
 import { formatMoment, note } from "./past.ts";
 import { hex } from "./records.ts";
+import { MORE_MEMORY } from "../../net/system/large-file.ts";
 
 /** An upper estimate of the heap that a node of a session takes, without its path. */
 const NODE_BYTES = 330;

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { decodeStoredText } from "../../net/system/decode.ts";
+import { readJsonText } from "../../net/system/large-file.ts";
 import {
   claimDirectory,
   makeDirectories,
@@ -71,7 +71,7 @@ export class CampaignDirectory {
 export function readReportOf(directory: string): CampaignReport {
   const file = path.join(directory, REPORT);
   try {
-    return readReport(decodeStoredText(fs.readFileSync(file)));
+    return readReport(readJsonText(file));
   } catch (error) {
     if (error instanceof ReportError) return refuse(`${file} ${error.message}`);
     const { code, message } = error as NodeJS.ErrnoException;

@@ -2,9 +2,9 @@
  * Loads the scenario (the servers, requests and faults of a simulation) for `replay` and `shrink`: from a seed, a file,
  * the HTML page of a run, or the name of a built-in scenario. A mutant is a bug that is planted on purpose.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import type { MutantName } from "../../core/mutants.ts";
-import { decodeStoredText } from "../../net/system/decode.ts";
+import { fitsHeap, readJsonText, TOO_MANY_VALUES } from "../../net/system/large-file.ts";
 import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Choices } from "../../sim/explore/choices.ts";
@@ -23,6 +23,8 @@ import { isMutant, suggestMutants } from "./mutants.ts";
 import { nearest } from "../../core/base/nearest.ts";
 import { quoted, UsageError } from "./usage.ts";
 import { printable } from "../../core/base/printable.ts";
+
+const PAGE = /^\s*<(!doctype )?html/i;
 
 export interface Source {
   readonly scenario: Scenario;
@@ -77,14 +79,14 @@ async function exportedJson(file: string): Promise<string> {
 async function fromFile(file: string): Promise<Source> {
   let text: string;
   try {
-    text = decodeStoredText(readFileSync(file));
+    text = readJsonText(file, PAGE);
     // A JSON scenario may have any name.
     if (MODULE_FILE.test(file) && !/^\s*\{\s*"/.test(text)) text = await exportedJson(file);
   } catch (error) {
     throw new UsageError(`cannot read ${printable(file)}: ${(error as Error).message}`, { cause: error });
   }
   try {
-    if (/^\s*<(!doctype )?html/i.test(text)) return fromPage(text);
+    if (PAGE.test(text)) return fromPage(text);
     return {
       ...readFailure(text),
       warnings: repeatedKeys(text).map((warning) => printable(`${file}: warning: ${warning}`)),
@@ -108,6 +110,7 @@ function fromPage(html: string): Source {
   if (page.experiment === undefined) {
     throw new ScenarioError("this page has no scenario: it shows a history, a real run or a test of vivarium/testing");
   }
+  if (!fitsHeap(page.experiment.scenario)) throw new ScenarioError(TOO_MANY_VALUES);
   const scenario = readScenario(page.experiment.scenario);
   const mutants = mutantsFrom(page.experiment.mutants);
   const { violation: shown, hash = "0" } = page.recording;

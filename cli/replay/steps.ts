@@ -1,5 +1,5 @@
 /** `vivarium replay --step`: prints a timeline one line per key press. */
-import * as readline from "node:readline";
+import { readAnswers } from "../options/answers.ts";
 
 export interface Stop {
   /** Microseconds since the simulation began. */
@@ -16,7 +16,7 @@ export async function walk(
   input: NodeJS.ReadableStream & { readonly isTTY?: boolean },
   output: NodeJS.WritableStream,
 ): Promise<void> {
-  const lines = readline.createInterface({ input, output, prompt: input.isTTY === true ? `(${HELP}) ` : "" });
+  const lines = readAnswers({ input, output, prompt: input.isTTY === true ? `(${HELP}) ` : "" });
   let next = 0;
   let shown = "";
   // Buffered lines are still read after the input has closed.

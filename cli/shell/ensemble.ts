@@ -1,13 +1,15 @@
 /** The shell's commands about credentials, the ensemble's configuration, and versions (Java: org.apache.zookeeper.cli). */
-import { readFile } from "node:fs/promises";
+import { createReadStream } from "node:fs";
+import { buffer } from "node:stream/consumers";
 import { escapeLine } from "../../core/base/printable.ts";
 import { parseZxidHex } from "../../core/base/zxid.ts";
 import { decodeText } from "../../net/system/decode.ts";
-import { DONE, withStat } from "./types.ts";
+import { CommandError, DONE, withStat } from "./types.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { dataJson, formatStat, statJson } from "./format.ts";
 import { UsageError } from "./parse.ts";
 import type { Arguments } from "./parse.ts";
+import { SMALL_BYTES_MAX } from "../../net/system/read-file.ts";
 
 export const ENSEMBLE_COMMANDS: readonly Command[] = [
   { name: "addauth", usage: "scheme auth", options: {}, words: [1, 2], run: addAuth },
@@ -79,7 +81,7 @@ async function reconfig({ zk, signal }: CommandContext, call: Arguments): Promis
   const { data, stat } = await zk.reconfig({
     joining: list("add"),
     leaving: list("remove"),
-    members: file === undefined ? list("members") : membersOf(decodeText(await readFile(file, { signal }))),
+    members: file === undefined ? list("members") : membersOf(await readMembers(file, signal)),
     version: version === undefined ? undefined : Number.parseInt(version, 16),
     signal,
   });
@@ -103,4 +105,11 @@ async function whoAmI({ zk, signal }: CommandContext): Promise<Result> {
   const identities = await zk.whoAmI({ signal });
   const lines = identities.map(({ scheme, user }) => escapeLine(`${scheme}: ${user}`));
   return { text: ["Auth scheme: User", ...lines].join("\n"), json: { identities } };
+}
+
+/** Does not block, because the file may be a pipe, and the session must stay alive meanwhile. */
+async function readMembers(file: string, signal: AbortSignal | undefined): Promise<string> {
+  const bytes = await buffer(createReadStream(file, { end: SMALL_BYTES_MAX, signal }));
+  if (bytes.length > SMALL_BYTES_MAX) throw new CommandError(`${file}: cannot be read: it is larger than 4 MiB`);
+  return decodeText(bytes);
 }

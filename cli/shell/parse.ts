@@ -33,23 +33,22 @@ export interface Word {
  * literal, so that `set /a {"colour":"blue"}` stores valid JSON. A backslash is always literal.
  */
 export function scanWords(line: string): Word[] {
-  return Array.from(line.matchAll(/"[^"]*"?|'[^']*'?|\S+/g), ({ 0: written, index: start }) => {
+  return [...eachWord(line)];
+}
+
+/** As {@link scanWords}, for a line that may have more words than fit in memory. */
+export function* eachWord(line: string): Generator<Word> {
+  for (const { 0: written, index: start } of line.matchAll(/"[^"]*"?|'[^']*'?|\S+/g)) {
     const quote = /^["']?/.exec(written)![0];
     const isOpen = quote !== "" && (written.length === 1 || !written.endsWith(quote));
     const text = quote === "" ? written : written.slice(1, isOpen ? undefined : -1);
-    return { text, quote, isOpen, start, end: start + written.length };
-  });
+    yield { text, quote, isOpen, start, end: start + written.length };
+  }
 }
 
 /** A word that the system's shell has split off and unquoted. */
 export function wordOf(text: string): Word {
   return { text, quote: "", isOpen: false, start: 0, end: text.length };
-}
-
-/** The quote that `line` leaves open, or "". */
-export function openQuoteOf(line: string): string {
-  const last = scanWords(line).at(-1);
-  return last?.isOpen === true ? last.quote : "";
 }
 
 export function isComment(line: string): boolean {

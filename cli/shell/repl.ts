@@ -1,5 +1,5 @@
 /** The shell's interactive prompt, with completion, a history file and Ctrl-C. */
-import { appendFileSync, readFileSync } from "node:fs";
+import { appendFileSync, closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { homedir } from "node:os";
 import path from "node:path";
 import * as readline from "node:readline";
@@ -11,6 +11,7 @@ import { Exit } from "./session.ts";
 import type { Shell } from "./session.ts";
 import { isEditable, writeLine } from "./terminal.ts";
 import { escapeControls } from "../../core/base/printable.ts";
+import { SMALL_BYTES_MAX } from "../../net/system/read-file.ts";
 
 const HISTORY_LINES = 1000;
 
@@ -122,10 +123,26 @@ function historyFile(): string {
   return process.env["VIVARIUM_HISTORY"] ?? path.join(homedir(), ".vivarium_history");
 }
 
+/** The file only grows, so only its end is read. */
+function lastLinesOf(file: string): string[] {
+  const fd = openSync(file, "r");
+  try {
+    const { size } = fstatSync(fd);
+    const bytes = Buffer.alloc(Math.min(size, SMALL_BYTES_MAX));
+    const count = readSync(fd, bytes, 0, bytes.length, size - bytes.length);
+    return bytes
+      .toString("utf8", 0, count)
+      .split(/\r?\n/)
+      .slice(size > bytes.length ? 1 : 0);
+  } finally {
+    closeSync(fd);
+  }
+}
+
 /** Newest first, as readline wants it. A history that cannot be read is an empty one. */
 function readHistory(): string[] {
   try {
-    const lines = readFileSync(historyFile(), "utf8").split(/\r?\n/);
+    const lines = lastLinesOf(historyFile());
     return lines
       .filter((line) => line !== "" && isEditable(line))
       .slice(-HISTORY_LINES)

@@ -1,8 +1,8 @@
 /** The file of an import's journal: lines of JSON, which are only appended. */
 import fs from "node:fs";
 import path from "node:path";
-import { createInterface } from "node:readline";
 import { syncDirectory } from "../../net/system/directories.ts";
+import { readLines } from "../shell/script.ts";
 
 const HEAD = '{"type":"import-journal","version":1}';
 const { O_APPEND, O_CREAT, O_NOFOLLOW, O_WRONLY } = fs.constants;
@@ -41,7 +41,7 @@ export class JournalFile {
     const input = fs.createReadStream(this.name);
     try {
       let isFirst = true;
-      for await (const line of createInterface({ input })) {
+      for await (const line of readLines(input)) {
         if (isFirst && line !== HEAD) throw new Error("that file is not a journal of this release");
         // A crash can leave a part of a line. No request has depended on that line, because it was not synced.
         if (!isFirst && line.startsWith("{") && line.endsWith("]}")) take(JSON.parse(line));

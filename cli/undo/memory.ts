@@ -7,4 +7,3 @@ const HEAP_BYTES = getHeapStatistics().heap_size_limit;
 export const LINE_LENGTH_MAX: number = Math.min(Math.floor(HEAP_BYTES / 16), 2 ** 28);
 /** The rest is for the young generation, the program and the current line. The data of nodes is outside the heap. */
 export const NODES_BYTES_MAX: number = HEAP_BYTES * 0.7;
-export const MORE_MEMORY: string = `raise the limit with NODE_OPTIONS=--max-old-space-size=${Math.max(2, Math.ceil(HEAP_BYTES / 2 ** 29)) * 1024}`;

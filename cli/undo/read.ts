@@ -7,8 +7,9 @@ import { parsePerms } from "../shell/format.ts";
 import { hasUndecoded, UNDECODED, UNMARKED_UTF16 } from "../../core/base/undecoded.ts";
 import { CommandError } from "../shell/types.ts";
 import { ACLS_VERSION } from "./format.ts";
-import { MORE_MEMORY, NODES_BYTES_MAX } from "./memory.ts";
+import { NODES_BYTES_MAX } from "./memory.ts";
 import { readRecords } from "./records.ts";
+import { MORE_MEMORY } from "../../net/system/large-file.ts";
 
 /** Upper estimates of the heap that a node or an ACL takes during an import, with its part of the plan. */
 const ITEM_BYTES = 550;

@@ -5,9 +5,10 @@ import { createGunzip } from "node:zlib";
 import { GZIP_MAGIC } from "../../core/storage/disk/formats.ts";
 import { readLines } from "../shell/script.ts";
 import { CommandError } from "../shell/types.ts";
-import { LINE_LENGTH_MAX, MORE_MEMORY } from "./memory.ts";
+import { LINE_LENGTH_MAX } from "./memory.ts";
 import { markUndecoded } from "../../core/base/undecoded.ts";
 import { printable } from "../../core/base/printable.ts";
+import { MORE_MEMORY } from "../../net/system/large-file.ts";
 
 /** An import keeps all nodes in memory. */
 const BYTES_MAX = 2 ** 30;

@@ -19,6 +19,7 @@ import { isWindowsPath, shellQuote } from "../../core/base/printable.ts";
 import { splitAddress } from "../host/tcp.ts";
 import type { TlsSettings } from "../tls/settings.ts";
 import { MissingServerIdError, readServerId, UnlistedServerError } from "./server-id.ts";
+import { readBounded } from "../system/read-file.ts";
 
 /** The network and file settings of a member of an ensemble. Its protocol settings are in core's EnsembleConfig. */
 export interface QuorumPorts {
@@ -151,7 +152,7 @@ function readDynamicFile(given: string, draft: ConfigDraft, source: ConfigSource
   const file = locate(given, source.file);
   let text: string;
   try {
-    text = decodeStoredText(fs.readFileSync(file));
+    text = decodeStoredText(readBounded(file));
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
     return complain(
@@ -214,7 +215,7 @@ function locate(given: string, configFile: string | undefined): string {
 
 function readText(file: string): string | undefined {
   try {
-    return decodeStoredText(fs.readFileSync(file));
+    return decodeStoredText(readBounded(file));
   } catch {
     return undefined;
   }

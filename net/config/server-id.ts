@@ -1,8 +1,8 @@
 /** The file `myid`. */
-import fs from "node:fs";
 import path from "node:path";
 import { decodeText } from "../system/decode.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
+import { readBounded } from "../system/read-file.ts";
 
 /**
  * Undefined when there is none, or it is negative: -1 is Apache's value for no id, and its
@@ -12,7 +12,7 @@ export function readServerId(dataDir: string): number | undefined {
   const file = path.join(dataDir, "myid");
   let text: string;
   try {
-    text = decodeText(fs.readFileSync(file)).split("\n", 1)[0]!.trim();
+    text = decodeText(readBounded(file)).split("\n", 1)[0]!.trim();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new StartError(`${file}: cannot be read: ${(error as Error).message}`, ExitCode.dataDirectory);

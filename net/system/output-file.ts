@@ -1,5 +1,7 @@
 /** The guard that keeps a command from replacing a file that it did not write. */
 import fs from "node:fs";
+import { fitsHeap } from "./large-file.ts";
+import { heapUse } from "./memory.ts";
 
 export interface OutputKind {
   /** Completes "it exists and is not …". */
@@ -20,7 +22,9 @@ export function mayReplace(file: string, kind: OutputKind): boolean {
   if (stat === undefined || !stat.isFile() || stat.size === 0) return true;
   if (!kind.head.test(readStart(file, HEAD_BYTES))) return false;
   if (kind.isReplaceable === undefined) return true;
-  return stat.size <= WHOLE_BYTES_MAX && kind.isReplaceable(readStart(file, stat.size));
+  if (stat.size > Math.min(WHOLE_BYTES_MAX, heapUse().limit / 8)) return false;
+  const text = readStart(file, stat.size);
+  return fitsHeap(text) && kind.isReplaceable(text);
 }
 
 /** Why `file` must not be written, as a clause that names it. Undefined if it may be. */

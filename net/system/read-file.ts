@@ -1,10 +1,11 @@
-/** Reads the small files that configure a server: zoo.cfg, JAAS files, key stores and passwords. */
+/** Reads whole files up to a limit, such as the small ones that configure a server: zoo.cfg, key stores and passwords. */
 import fs from "node:fs";
 import { hasUndecoded } from "../../core/base/undecoded.ts";
 import { decodeText } from "./decode.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
-const BYTES_MAX = 4 * 1024 * 1024;
+export const SMALL_BYTES_MAX: number = 4 * 1024 * 1024;
+const CHUNK_BYTES = 64 * 1024;
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   EISDIR: "it is a directory",
@@ -21,19 +22,36 @@ export function readSmallFile(file: string, where?: string): Buffer {
   }
 }
 
-function readBounded(file: string): Buffer {
-  const fd = fs.openSync(file, "r");
+/**
+ * Also reads pipes, and standard input as 0. Throws the system's error, or one without a `code` if the file is too large.
+ * `advice` ends the message of that one.
+ */
+export function readBounded(file: string | 0, bytesMax: number = SMALL_BYTES_MAX, advice: string = ""): Buffer {
+  const fd = file === 0 ? file : fs.openSync(file, "r");
   try {
-    const bytes = Buffer.allocUnsafe(BYTES_MAX + 1);
-    for (let length = 0; length <= BYTES_MAX;) {
-      const count = fs.readSync(fd, bytes, length, bytes.length - length, null);
-      if (count === 0) return Buffer.from(bytes.subarray(0, length));
-      length += count;
+    const stat = fs.fstatSync(fd);
+    const size = stat.isFile() ? stat.size : 0;
+    const chunks: Buffer[] = [];
+    for (let total = 0; Math.max(size, total) <= bytesMax;) {
+      const wanted = Math.max(size + 1 - total, CHUNK_BYTES);
+      const chunk = readUpTo(fd, wanted);
+      chunks.push(chunk);
+      total += chunk.length;
+      if (chunk.length < wanted && total <= bytesMax) return Buffer.concat(chunks);
     }
-    throw new Error("it is larger than 4 MiB");
+    throw new Error(`it is larger than ${Math.floor(bytesMax / 2 ** 20)} MiB${advice}`);
   } finally {
-    fs.closeSync(fd);
+    if (file !== 0) fs.closeSync(fd);
   }
+}
+
+/** Fewer bytes only at the end of the file. */
+function readUpTo(fd: number, wanted: number): Buffer {
+  const bytes = Buffer.allocUnsafe(wanted);
+  let length = 0;
+  for (let count = 1; count > 0 && length < wanted; length += count)
+    count = fs.readSync(fd, bytes, length, wanted - length, null);
+  return bytes.subarray(0, length);
 }
 
 export function readTextFile(file: string, where?: string): string {

@@ -1,10 +1,10 @@
 /** Schedule files: everything that decides a chaos run, except the command. */
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { Planned } from "../control/records.ts";
 import { FAULTS_MAX, plannedSchema } from "../control/records.ts";
-import { decodeStoredText } from "../../net/system/decode.ts";
+import { readJsonText } from "../../net/system/large-file.ts";
 import { parseJson } from "../../sim/base/json.ts";
 import type { Schema } from "../../sim/base/schema.ts";
 import { atMost, exactly, flag, natural, plain, read } from "../../sim/base/schema.ts";
@@ -85,7 +85,7 @@ export function readSchedule(file: string, given: Partial<Settings>, others: num
     if (stat === undefined) throw new Error("no such file");
     if (!stat.isFile()) throw new Error("not a regular file");
     if (stat.size > FILE_BYTES_MAX) throw new Error(`larger than ${FILE_BYTES_MAX} bytes`);
-    input = parseJson(decodeStoredText(readFileSync(file)));
+    input = parseJson(readJsonText(file));
   } catch (error) {
     throw refuse(`${error instanceof SyntaxError ? "not JSON: " : ""}${(error as Error).message}`);
   }

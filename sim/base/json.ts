@@ -1,5 +1,5 @@
 /** JSON as people edit it: comments, trailing commas and a byte-order mark are accepted. */
-import type { ParseError } from "jsonc-parser";
+import type { JSONVisitor } from "jsonc-parser";
 import { getNodeValue, parseTree, printParseErrorCode, stripComments, visit } from "jsonc-parser";
 import { hasUndecoded, whyUndecoded } from "../../core/base/undecoded.ts";
 
@@ -15,16 +15,17 @@ export function parseJson(json: string): unknown {
   } catch {
     // Engines do not always say where the error is, and it may be only a comment.
   }
-  const errors: ParseError[] = [];
-  const tree = parseTree(text, errors, { allowTrailingComma: true });
-  const [first] = errors;
+  // In a file of another kind, nearly every word is an error, so this ends at the first.
+  const onError: JSONVisitor["onError"] = (error, offset) => {
+    const lines = text.slice(0, offset).split(LINE_END);
+    const what = printParseErrorCode(error)
+      .replace(/\B[A-Z]/g, " $&")
+      .toLowerCase();
+    throw new SyntaxError(`line ${lines.length}, column ${lines.at(-1)!.length + 1}: ${what}`);
+  };
+  visit(text, { onError }, { allowTrailingComma: true });
   // The parser's objects have no prototype.
-  if (first === undefined) return JSON.parse(JSON.stringify(getNodeValue(tree!)));
-  const lines = text.slice(0, first.offset).split(LINE_END);
-  const what = printParseErrorCode(first.error)
-    .replace(/\B[A-Z]/g, " $&")
-    .toLowerCase();
-  throw new SyntaxError(`line ${lines.length}, column ${lines.at(-1)!.length + 1}: ${what}`);
+  return JSON.parse(JSON.stringify(getNodeValue(parseTree(text, [], { allowTrailingComma: true })!)));
 }
 
 /** A warning for each key that its object already has: JSON keeps only the last value. */

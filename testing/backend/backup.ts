@@ -1,5 +1,4 @@
 /** The option `backup`: turns a snapshot into the files with which each server of a run starts. */
-import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import type { Millis } from "../../core/actor.ts";
 import type { SessionId } from "../../core/base/ids.ts";
@@ -15,6 +14,7 @@ import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_LISTENER } from "../../core/tree/data-tree.ts";
 import { encodeImage } from "../../net/backup/image.ts";
 import { WALL_ORIGIN } from "../../sim/world/host/clock.ts";
+import { readBounded } from "../../net/system/read-file.ts";
 
 /** Contents by name, such as `data/version-2/currentEpoch`. */
 export type ServerFiles = ReadonlyMap<string, Uint8Array>;
@@ -25,6 +25,8 @@ export interface Backup {
   readonly wallOrigin: Millis;
 }
 
+/** Node reads less than 2 GiB at once. */
+const BYTES_MAX = 2047 * 2 ** 20;
 /** The start of the year 10000. A later time in a node is no date, and clocks could not go on from it. */
 const DATES_END: Millis = 253_402_300_800_000;
 
@@ -34,7 +36,7 @@ export async function readBackup(file: string, settings: Partial<ServerConfig> =
   const tree = emptyTree(config);
   try {
     const reader = new SnapshotReader(tree, compressionOf(file), config.juteMaxBuffer + config.juteMaxBufferExtra);
-    if (reader.feed(new Uint8Array(readFileSync(file)), true) !== "loaded") throw new Error(reader.failure);
+    if (reader.feed(new Uint8Array(readBounded(file, BYTES_MAX)), true) !== "loaded") throw new Error(reader.failure);
   } catch (error) {
     throw new Error(`backup: cannot read ${file} as a snapshot: ${(error as Error).message}`, { cause: error });
   }

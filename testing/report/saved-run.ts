@@ -1,11 +1,11 @@
 /** Saves a failed run of a simulated test as a JSON file, and reads it back for `VIVARIUM_REPLAY`. */
 import { createHash } from "node:crypto";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { inspect } from "node:util";
 import { deserialize, serialize } from "node:v8";
 import * as v from "valibot";
-import { decodeStoredText } from "../../net/system/decode.ts";
+import { readJsonText } from "../../net/system/large-file.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { VERSION } from "../../real/version.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
@@ -151,7 +151,7 @@ export function decodeValues(encoded: string): unknown {
 export function readRun(file: string): SavedRun {
   let input: unknown;
   try {
-    input = parseJson(decodeStoredText(readFileSync(file)));
+    input = parseJson(readJsonText(file));
   } catch (error) {
     throw new Error(`cannot read the saved run: ${(error as Error).message} (${path.resolve(file)})`, { cause: error });
   }
