@@ -25,6 +25,10 @@ import { MissingServerIdError, UnlistedServerError } from "../net/config/server-
 /** The timeout of Apache's FourLetterWordMain. */
 const TIMEOUT_MS = 5000;
 const ANSWER_BYTES_MAX = 64 * 1024;
+const CLOSED = "the server closed the connection";
+const MAY_RUN =
+  "a running server also closes new connections if it has no file descriptor left, or is at maxClientCnxns or maxCnxns; " +
+  "its log then says so";
 /** Has a port, or is a URL. A Windows path has no digit after its colon. */
 const ADDRESS = /^[^/\\]*:(\d|\/\/)/;
 
@@ -37,8 +41,8 @@ For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for 
 Exit code: 0 if the server serves, otherwise 1. If a member does not serve, standard error has the reason,
 a command that helps, and the name of the reason in ${cite("notServing")}. So it does if members have the data of
 two ensembles, or if a standalone server refuses writes. It also names each port that a member has yet to bind,
-recent refusals between members, the last loss of data that the ensemble has accepted, and the members that keep
-session passwords public.`;
+a shortage of file descriptors, recent refusals between members, the last loss of data that the ensemble has
+accepted, and the members that keep session passwords public.`;
 
 interface Target {
   readonly host: string;
@@ -82,11 +86,13 @@ async function printStatus(target: Target): Promise<boolean> {
     const mode = /^Mode: .*$/m.exec(answer)?.[0];
     // One of our servers may also serve while another waits beside it, or while it takes no writes.
     if (mode === undefined || /vivarium/i.test(answer)) await printWaitReason(target);
-    if (mode === undefined) throw new Error(answer.split("\n")[0] || "the server closed the connection");
+    if (mode === undefined) throw new Error(answer.split("\n")[0] || CLOSED);
     process.stdout.write(`${escapeLine(mode)}\n`);
     return true;
   } catch (error) {
     printError(detailOf(error as Error));
+    const { message, code } = error as NodeJS.ErrnoException;
+    if (message === CLOSED || code === "ECONNRESET" || code === "EPIPE") printError(MAY_RUN);
     if (answer === "" && target.missingId !== undefined) printError(target.missingId);
     if (answer.includes("not currently serving"))
       printError(

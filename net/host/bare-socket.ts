@@ -65,14 +65,22 @@ export class BareSockets {
     this.#warn = warn;
   }
 
-  /** If it can, makes a listening `server` pass its connections to `accepted` instead of emitting `connection`. */
-  accept(server: net.Server, keepAlive: boolean, accepted: (socket: BareSocket) => void): void {
+  /**
+   * If it can, makes a listening `server` pass its connections to `accepted` instead of emitting `connection`, but only
+   * those whose descriptor it `takes`.
+   */
+  accept(
+    server: net.Server,
+    keepAlive: boolean,
+    takes: (fd: number) => boolean,
+    accepted: (socket: BareSocket) => void,
+  ): void {
     this.#attempt(() => {
       const listening = withDescriptor(usable(handleOf(server), [...METHODS, "onconnection"]));
       const { onconnection } = listening;
       listening.onconnection = (error, handle) => {
         const socket =
-          error !== 0 || handle === undefined
+          error !== 0 || handle === undefined || !takes(handle.fd)
             ? undefined
             : this.#attempt(() => new BareSocket(handle, keepAlive, this.#readBuffer, this));
         if (socket === undefined) onconnection.call(listening, error, handle);

@@ -120,6 +120,9 @@ export class NetHost {
     return this.#tcp.listeners;
   }
 
+  get descriptorShortage(): string | undefined {
+    return this.#tcp.descriptors.shortage;
+  }
   get pendingHandshakes(): number {
     return this.#tcp.handshaking.size;
   }

@@ -29,6 +29,8 @@ export interface Listener {
   readonly backlog?: number | undefined;
   readonly keepAlive?: boolean | undefined;
   readonly tls?: TlsListener | undefined;
+  /** A server's client port, which answers four-letter words even if it has no descriptors for clients. */
+  readonly answersWords?: boolean | undefined;
 }
 
 export interface TlsListener {
@@ -98,7 +100,7 @@ export class Tcp {
   /** The sockets below TLS, which are open before their link exists, if it ever does. */
   readonly #rawSockets: Set<Socket> = new Set();
   #dirty: Link[] = [];
-  readonly #descriptors: DescriptorReserve;
+  readonly descriptors: DescriptorReserve;
   /** Counted for client ports. */
   failedHandshakes = 0;
   readonly handshaking: Handshakes = new Handshakes();
@@ -124,7 +126,7 @@ export class Tcp {
     this.#bareSockets = Bare && new Bare(this.#linkHost.readBuffer, warn);
     this.#dialling = dialling;
     this.#events = events;
-    this.#descriptors = new DescriptorReserve(warn);
+    this.descriptors = new DescriptorReserve(warn);
     this.#nextConn = nextConn;
   }
 
@@ -135,6 +137,9 @@ export class Tcp {
       return this.#bound.get(listener.host);
     });
     const isPeer = isPeerPort(listener);
+    const kind = isPeer ? "peer" : "client";
+    const admits = (socket: Socket): boolean =>
+      listener.answersWords === true ? this.descriptors.admitsOrLends(socket) : this.descriptors.admits(socket, kind);
     const options = {
       allowHalfOpen: true,
       noDelay: true,
@@ -144,8 +149,7 @@ export class Tcp {
     const server = net.createServer(options);
     const startTls = listener.tls?.acceptor((tlsServer) => this.#handleHandshakes(tlsServer, listener));
     server.on("connection", (socket) => {
-      if (!this.#accepting || !this.#descriptors.admits(socket, isPeer ? "peer" : "client"))
-        return void socket.destroy();
+      if (!this.#accepting || !admits(socket)) return void socket.destroy();
       if (startTls === undefined) return this.#acceptStream(socket, listener.port, undefined);
       // Node caches an address once it is read, and a failed handshake needs it after the socket has closed.
       if (socket.remoteAddress === undefined) return void socket.destroy();
@@ -168,7 +172,12 @@ export class Tcp {
         server.off("error", reject);
         this.#bound.set(listener.host, host);
         if (startTls === undefined)
-          this.#bareSockets?.accept(server, options.keepAlive, (socket) => this.#acceptBare(socket, listener));
+          this.#bareSockets?.accept(
+            server,
+            options.keepAlive,
+            (fd) => this.descriptors.hasRoom(kind, fd),
+            (socket) => this.#acceptBare(socket, listener),
+          );
         server.on("error", (error) => this.#events.log("warn", "accepting failed", { error: error.message }));
         resolve((server.address() as net.AddressInfo).port);
       });
@@ -316,8 +325,7 @@ export class Tcp {
   #acceptBare(socket: BareSocket, listener: Listener): void {
     const from = addressOf(socket);
     const kind = isPeerPort(listener) ? "peer" : "client";
-    if (from === undefined || !this.#accepting || !this.#descriptors.admits(socket, kind, socket.descriptor.fd))
-      return socket.destroy();
+    if (from === undefined || !this.#accepting) return socket.destroy();
     const link = this.#add(this.#nextConn(), socket, kind);
     // The cause of a member's read error is logged, and a bare socket loses it.
     if (kind === "peer") link.stream();
@@ -325,6 +333,10 @@ export class Tcp {
   }
 
   #acceptStream(socket: Socket, port: Port, subject: string | undefined): void {
+    this.descriptors.screen(socket, () => this.#addStream(socket, port, subject));
+  }
+
+  #addStream(socket: Socket, port: Port, subject: string | undefined): void {
     const from = addressOf(socket);
     // A handshake may complete after the actor has halted.
     if (from === undefined || !this.#accepting) return void socket.destroy();

@@ -103,6 +103,7 @@ export class Instance {
       certificates: () => this.#certificates(),
       droppedLines,
       refusedForDescriptors,
+      descriptorShortage: () => host.descriptorShortage,
       unboundPorts: () => moving.problems,
     };
     // Each kind of server loads only its own code.

@@ -45,7 +45,7 @@ export async function portsOf(config: ServeConfig, log?: Facts["log"]): Promise<
 /** A client port that a reconfiguration adds, without its address. Throws if it cannot have TLS. */
 export async function addedListener(config: ServeConfig, port: Port, log: Facts["log"]): Promise<Listener> {
   const { backlog, keepAlive, preferIPv6, preferIPv4Stack, where } = config;
-  const plain = { port, tcpPort: 0, backlog, keepAlive, preferIPv6, preferIPv4Stack };
+  const plain = { port, tcpPort: 0, backlog, keepAlive, preferIPv6, preferIPv4Stack, answersWords: true };
   if (port !== "secureClient") return plain;
   const settings = config.ensemble?.clientTls;
   if (settings === undefined) throw new Error("a TLS port needs ssl.keyStore.location and ssl.trustStore.location");
@@ -72,6 +72,7 @@ export function listenersOf(config: ServeConfig): Listener[] {
         keepAlive,
         preferIPv6,
         preferIPv4Stack,
+        answersWords: true,
       });
   }
   return listeners;

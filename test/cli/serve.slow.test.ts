@@ -55,7 +55,8 @@ test("leaked connections leave file descriptors for logs, snapshots, health chec
     const warned = heard(server, `"kind":"${kind}"`);
     const sockets = Array.from({ length: 256 }, () => net.connect(port, "127.0.0.1").on("error", () => {}));
     leaked.push(...sockets);
-    await new Promise((resolve) => sockets.at(-1)!.resume().once("close", resolve));
+    // A connection that may still send a four-letter word is kept for a while.
+    await new Promise((resolve) => sockets.at(-1)!.resume().once("close", resolve).write(Buffer.alloc(4)));
     expect(await warned).toMatch(/"max":256.*running out of file descriptors/);
   };
   await leak(portOf("clientPort"), "client");

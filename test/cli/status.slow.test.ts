@@ -1,9 +1,11 @@
 /** `vivarium status` as it is built, through the image's zkServer.sh. */
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
+import net from "node:net";
 import os from "node:os";
 import path from "node:path";
+import { text } from "node:stream/consumers";
 import tls from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { diagnose } from "../../net/doctor/doctor.ts";
@@ -12,6 +14,8 @@ import type { RunningServer } from "../../net/server.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { eventually, JAAS, QUORUM_SASL, threeSites } from "../net/site.ts";
 import type { Site } from "../net/site.ts";
+import { testWith } from "../support/features.ts";
+import { leakSession } from "../support/leak-session.ts";
 import { COMMAND, ROOT } from "../support/project.ts";
 
 /** Relative, because JVM flags are split at the spaces that the path of the checkout may have. */
@@ -181,4 +185,67 @@ test("status: reports a missing port or configuration file", async () => {
   expect(await status(directory)).toMatchObject({ code: 1, out });
   const err = expect.stringMatching(/vivarium: .*other\.cfg/);
   expect(await status(directory, { ZOOCFG: "other.cfg" })).toEqual({ code: 1, out, err });
+});
+
+testWith("/proc").each([
+  ["bare sockets", []],
+  ["Node's streams", ["bareSockets=false"]],
+  ["port unification", ["client.portUnification=true"]],
+])("status: with %s, a server that is short of descriptors says so, and answers words", async (_, lines) => {
+  const [port, securePort] = [await freePort(), await freePort()];
+  const stores = (key: string): string[] => [
+    `ssl.keyStore.location=${CERTIFICATES}/${key}`,
+    `ssl.trustStore.location=${CERTIFICATES}/ca.pem`,
+  ];
+  const directory = configure(
+    `clientPort=${port}`,
+    "clientPortAddress=127.0.0.1",
+    `secureClientPort=${securePort}`,
+    "secureClientPortAddress=127.0.0.1",
+    "maxClientCnxns=0",
+    "maxSessionTimeout=600000",
+    "nio.sessionlessCnxnTimeout=600000",
+    "4lw.commands.whitelist=ruok, cons",
+    ...stores("server.pem"),
+    ...lines,
+  );
+  const script = 'ulimit -n 128; exec "$0" "$1" serve "$2"';
+  const server = spawn("sh", ["-c", script, process.execPath, COMMAND, `${directory}/zoo.cfg`], { stdio: "ignore" });
+  const ended = once(server, "exit");
+  const sockets: net.Socket[] = [];
+  onTestFinished(async () => {
+    for (const socket of sockets) socket.destroy();
+    server.kill("SIGKILL");
+    await ended;
+  });
+  const word = (name: string) => text(net.connect(port, "127.0.0.1").end(name));
+  await eventually(async () => expect(await word("srvr")).toContain("Mode: standalone"));
+  const isAdmitted = () =>
+    new Promise((resolve) => {
+      const socket = leakSession(port);
+      sockets.push(socket.once("data", () => resolve(true)).once("close", () => resolve(false)));
+    });
+  let sessions = 0;
+  for (let i = 0; i < 100; i++) if (await isAdmitted()) sessions++;
+  expect(sessions).toBeLessThan(88);
+  // Silent connections do not lock out a health check.
+  for (let i = 0; i < 50; i++) sockets.push(net.connect(port, "127.0.0.1").on("error", () => {}));
+  await Promise.all(sockets.slice(-50).map((socket) => once(socket, "connect")));
+
+  const warned = { code: 0, err: expect.stringMatching(/Warning: .* short of file descriptors.* 128 files/) };
+  expect(await status(directory)).toMatchObject(warned);
+  const flags = [...stores("client.pem"), "client.secure=true"].map((line) => `-Dzookeeper.${line}`);
+  expect(await statusAt(`127.0.0.1:${securePort}`, { CLIENT_JVMFLAGS: flags.join(" ") })).toMatchObject(warned);
+  expect(await word("ruok")).toBe("imok");
+  expect((await word("cons")).match(/sid=/g)).toHaveLength(sessions);
+});
+
+test("status: says why a server that runs may close the connection", async () => {
+  const port = await freePort();
+  await serve(configure(`clientPort=${port}`, "clientPortAddress=127.0.0.1", "maxClientCnxns=1"));
+  const socket = leakSession(port);
+  onTestFinished(() => void socket.destroy());
+  await once(socket, "data");
+  const err = expect.stringMatching(/no file descriptor left, or is at maxClientCnxns/);
+  expect(await statusAt(`127.0.0.1:${port}`)).toMatchObject({ code: 1, err });
 });

@@ -9,6 +9,8 @@ import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { linkTo, type Topic } from "../../core/base/manual.ts";
 import { EPOCH_MAX } from "../../core/base/zxid.ts";
+import { testWith } from "../support/features.ts";
+import { leakSession } from "../support/leak-session.ts";
 import { fullTest, sized } from "../support/size.ts";
 import { expectLastingInEnsemble } from "../support/restarts.ts";
 import { until } from "../support/until.ts";
@@ -25,7 +27,7 @@ import {
   write,
 } from "./support/deployment.ts";
 import { Ensemble, type Member, NO_WAIT } from "./support/ensemble.ts";
-import { fourLetterWord, freePort, type Process, run, temporaryDirectory } from "./support/processes.ts";
+import { fourLetterWord, freePort, Process, run, temporaryDirectory } from "./support/processes.ts";
 import { commandsOf, isExcerpt, Section, SECTIONS } from "./support/runbooks.ts";
 import { KUBERNETES, LATER, PRODUCTION } from "./support/samples.ts";
 import { repositoryPath, type Settings } from "./support/servers.ts";
@@ -447,6 +449,45 @@ for (const size of [1, 3]) {
     },
   );
 }
+
+test("runbooks: the command that empties a full volume stops for a member that runs but waits", async () => {
+  const site = await running(3);
+  const [member, two, three] = site.members;
+  await stop(two, three);
+  await awaitWait(member, /Name: noQuorum/);
+  const variables = { SPARE: temporaryDirectory("spare") };
+  expect(await new Section("fixedVolume").run(site, member, 0, { variables, code: 1 })).toMatch(/\.lock$/m);
+  expect(fs.readdirSync(variables.SPARE)).toEqual([]);
+  await site.serve(two, three);
+  await site.expectServed(site.members, { kept: 20 });
+});
+
+runbookTest(
+  testWith("/proc"),
+  "runbooks: a client has leaked connections until the server is short of file descriptors",
+  { shortage: "fileDescriptors" },
+  async ({ shortage }) => {
+    const site = await prepare(1);
+    const [member] = site.members;
+    site.configure(member, [], { maxClientCnxns: 0, maxSessionTimeout: 600_000, "4lw.commands.whitelist": "cons" });
+    const server = new Process("sh", ["-c", "ulimit -n 256; exec vivarium serve zoo.cfg"], site.shellOf(member, {}));
+    onTestFinished(async () => void (await server.stop("SIGKILL")));
+    const word = (text: string) => fourLetterWord(member.clientPort, text);
+    await until("the server serves", async () => (await word("srvr"))?.includes("Mode: standalone"), TIMEOUT);
+    const leaked = [];
+    onTestFinished(() => leaked.forEach((socket) => socket.destroy()));
+    for (let i = 0; i < 200; i++) leaked.push(leakSession(member.clientPort));
+    await until("clients are refused", () => server.output.includes("refusing new connections"), TIMEOUT);
+    expect(await shortage.run(site, member, 0)).toContain("Mode: standalone");
+    expect((await word("cons")).split("\n").length).toBeGreaterThan(100);
+    for (const socket of leaked) socket.destroy();
+    await until(
+      "the warning is gone",
+      async () => !(await shortage.run(site, member, 0)).includes("short of"),
+      TIMEOUT,
+    );
+  },
+);
 
 /** Stands in for kubectl: `exec` runs its command here, and the test does what the other verbs would. */
 const KUBECTL = `#!/bin/sh

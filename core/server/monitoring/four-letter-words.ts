@@ -46,7 +46,8 @@ function troubleOf({ waiting, refused, acceptedLoss, passwords = [], config }: W
   const lines =
     waiting === undefined ? [] : [`Waiting: ${waiting.reason}`, `Command: ${waiting.command}`, `Name: ${waiting.name}`];
   for (const problem of config.description.unboundPorts?.() ?? []) lines.push(`Warning: ${problem}`);
-  if (refused !== undefined) lines.push(`Warning: ${refused}`);
+  for (const problem of [config.description.descriptorShortage?.(), refused])
+    if (problem !== undefined) lines.push(`Warning: ${problem}`);
   if (acceptedLoss !== undefined) lines.push(`Note: ${describeAcceptedLoss(acceptedLoss)}`);
   return [...lines, ...passwords].map((line) => `${printable(line)}\n`).join("");
 }
