@@ -122,6 +122,9 @@ export class DataReader {
   }
 
   #skipGap(): void {
+    // Most calls find no gap, and this is faster than the pattern.
+    const next = this.#text.charAt(this.#at);
+    if (next > " " && next <= "~" && next !== "," && next !== ";" && next !== "/") return;
     while (this.#match(GAP[this.#notation]).length >= 1000) continue;
   }
 
