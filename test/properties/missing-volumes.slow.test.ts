@@ -35,7 +35,7 @@ test("with the production sample, no choice of missing volumes loses an acknowle
 });
 
 test.each([
-  ["without db.autocreate=false", { logs: THREE, data: THREE }, SAMPLES.container],
+  ["without db.autocreate=false", { logs: THREE, data: THREE }, SAMPLES.defaults],
   [
     "with recoverFromBestCopy",
     { logs: [], data: THREE.slice(1) },
