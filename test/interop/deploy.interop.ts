@@ -112,7 +112,7 @@ async function startControllers() {
     step: (block: number, POD = "", flags = "") =>
       run("sh", ["-uc", `${section.take(block).trim()} ${flags}`], { env: { ...env, POD }, cwd: root }),
     /** Once the controller has acted on the present template and has made every pod. */
-    async pods(): Promise<{ uid: string; isCurrent: boolean }[]> {
+    pods: async (): Promise<{ uid: string; isCurrent: boolean }[]> => {
       let pods;
       await eventually(async () => {
         const { metadata, status } = await get("statefulset", "zookeeper");
@@ -125,7 +125,7 @@ async function startControllers() {
       return pods;
     },
     /** Returns once both controllers have seen it. */
-    async setReady(...ready: boolean[]) {
+    setReady: async (...ready: boolean[]) => {
       for (const [i, pod] of PODS.entries()) {
         const conditions = [
           { type: "Ready", status: ready[i] ? "True" : "False", lastTransitionTime: "2020-01-01T00:00:00Z" },
