@@ -1,7 +1,7 @@
 /** The addresses of the real runs. */
 import { once } from "node:events";
 import net from "node:net";
-import type { Address } from "../../../../core/actor.ts";
+import type { Address } from "../../../core/actor.ts";
 
 /**
  * The runs open hundreds of listeners. On 127.0.0.1, some get the port of a server that another test has stopped, and

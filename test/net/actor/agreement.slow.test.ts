@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
-import { real, simulated } from "./hosts.ts";
-import { openLoopback } from "./loopback.ts";
-import { programs } from "./program.ts";
+import { real, simulated } from "../../support/hosts/hosts.ts";
+import { openLoopback } from "../../support/hosts/loopback.ts";
+import { programs } from "../../support/hosts/program.ts";
 
 const RUNS = 150;
 /** Ends the shrinking of a program that hangs, before the test's own timeout hides the counterexample. */

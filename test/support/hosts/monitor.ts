@@ -1,6 +1,6 @@
 /** Checks the rules of the host contract that concern the events of one run of one actor. It knows no program. */
-import type { Actor, ConnId, Context, DiskOp, Millis } from "../../../../core/actor.ts";
-import { QUEUED_HIGH_WATER } from "../../../../core/outbox.ts";
+import type { Actor, ConnId, Context, DiskOp, Millis } from "../../../core/actor.ts";
+import { QUEUED_HIGH_WATER } from "../../../core/outbox.ts";
 
 export type Check = (holds: boolean, rule: string) => void;
 

@@ -1,5 +1,5 @@
 /** The file of one run of an actor. Its byte at offset `i` is `i`. */
-import type { Context, DirectoryName, DiskOp, DiskOutcome, FileName } from "../../../../core/actor.ts";
+import type { Context, DirectoryName, DiskOp, DiskOutcome, FileName } from "../../../core/actor.ts";
 import type { Check } from "./monitor.ts";
 
 type Continuation = (cx: Context, outcome: DiskOutcome) => void;

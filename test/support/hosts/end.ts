@@ -1,7 +1,7 @@
 /** One end of a connection. It runs its script, and checks the bytes that arrive. */
-import type { CloseCause, ConnId, Context, Millis } from "../../../../core/actor.ts";
-import { Prng } from "../../../../core/base/prng.ts";
-import { QUEUED_HIGH_WATER } from "../../../../core/outbox.ts";
+import type { CloseCause, ConnId, Context, Millis } from "../../../core/actor.ts";
+import { Prng } from "../../../core/base/prng.ts";
+import { QUEUED_HIGH_WATER } from "../../../core/outbox.ts";
 import type { Journal } from "./journal.ts";
 import type { Check } from "./monitor.ts";
 import type { Script, Step } from "./program.ts";

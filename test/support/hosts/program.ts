@@ -1,9 +1,9 @@
 /** Small programs of two actors. Each program ends, however its host orders the events. */
 import fc from "fast-check";
-import type { Millis } from "../../../../core/actor.ts";
-import { QUEUED_HIGH_WATER } from "../../../../core/outbox.ts";
-import { PLAIN_PORTS } from "../../../../net/actor/arguments.ts";
-import { FAST_NETWORK } from "../../../../sim/index.ts";
+import type { Millis } from "../../../core/actor.ts";
+import { QUEUED_HIGH_WATER } from "../../../core/outbox.ts";
+import { PLAIN_PORTS } from "../../../net/actor/arguments.ts";
+import { FAST_NETWORK } from "../../../sim/index.ts";
 
 export const NAMES = ["ann", "bob"] as const;
 export type Name = (typeof NAMES)[number];

@@ -1,7 +1,7 @@
 /** One run of one of a program's two actors. */
-import type { Actor, Address, CloseCause, ConnId, Context } from "../../../../core/actor.ts";
-import type { DiskOp, DiskOutcome, Millis, Port } from "../../../../core/actor.ts";
-import { PLAIN_PORTS } from "../../../../net/actor/arguments.ts";
+import type { Actor, Address, CloseCause, ConnId, Context } from "../../../core/actor.ts";
+import type { DiskOp, DiskOutcome, Millis, Port } from "../../../core/actor.ts";
+import { PLAIN_PORTS } from "../../../net/actor/arguments.ts";
 import { End } from "./end.ts";
 import { Journal } from "./journal.ts";
 import type { Check } from "./monitor.ts";

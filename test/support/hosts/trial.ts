@@ -1,5 +1,5 @@
 /** One execution of a program on one host: its actors, the rules that concern both of them, and its result. */
-import type { CloseCause } from "../../../../core/actor.ts";
+import type { CloseCause } from "../../../core/actor.ts";
 import type { End } from "./end.ts";
 import { Monitor } from "./monitor.ts";
 import type { Connection, Name, Program } from "./program.ts";
