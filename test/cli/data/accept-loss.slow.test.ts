@@ -97,7 +97,6 @@ fullTest.each(
   sample([
     ["pending: server 3 still has the other side's data", "The outcome is not known yet: server 3 still has"],
     ["not done: the member has restarted", "The request has not taken effect: the member has restarted"],
-    ["refused: the request is malformed", "The outcome is not known yet: the member runs a release before 0.5.0"],
   ]),
 )("after the answer %j, the command says what remains to be done", async (answer, printed) => {
   const [site] = (await withOneSurvivor()) as [Site];
