@@ -33,7 +33,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "killed-member-meets-old-volumes": patch(
     "H4",
     "core/server/peer/lifecycle.js",
-    "this.files.isSuspended ? undefined : log.durableZxid",
+    "areFilesChanging ? undefined : log.durableZxid",
     "undefined",
   ),
   "logs-mounted-late": patch("H4", "core/server/data-loss/missing-logs.js", "|| «areAwaited»", "false"),

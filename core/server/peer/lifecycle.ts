@@ -444,8 +444,8 @@ export class PeerLifecycle {
   }
 
   #finishStopWrites(cx: Context, { wasInstalling }: Settling): boolean {
-    if (this.files.restored.length > 0) return true;
-    return this.#stopWrites.finish(cx, this.recovered.log.durableZxid, wasInstalling !== true);
+    if (wasInstalling || this.files.restored.length > 0) return true;
+    return this.#stopWrites.finish(cx, this.recovered.log.durableZxid);
   }
 
   #settleWithoutRole(cx: Context, next: Next): void {
@@ -505,7 +505,8 @@ export class PeerLifecycle {
     }
     const { tree, log } = this.recovered;
     if (this.isServing) this.#parts.commits.onServed(cx, tree.lastProcessedZxid);
-    this.#parts.commits.store(cx, this.files.isSuspended ? undefined : log.durableZxid);
+    const areFilesChanging = this.files.isSuspended || this.role?.isInstalling === true;
+    this.#parts.commits.store(cx, areFilesChanging ? undefined : log.durableZxid);
   }
 
   #halt(cx: Context): void {

@@ -23,12 +23,9 @@ export class StopWrites {
     this.#parts = parts;
   }
 
-  /**
-   * Returns whether the server may halt. Ask again after each disk operation, and after {@link onOverdue}. `mayMark` is
-   * false if the log may no longer end at `durable`.
-   */
-  finish(cx: Context, durable: Zxid, mayMark: boolean): boolean {
-    if (this.#mark === "unwritten" && mayMark && this.#isMarkWanted && counterOf(durable) > 0) {
+  /** Returns whether the server may halt. Ask again after each disk operation, and after {@link onOverdue}. */
+  finish(cx: Context, durable: Zxid): boolean {
+    if (this.#mark === "unwritten" && this.#isMarkWanted && counterOf(durable) > 0) {
       this.#mark = "writing";
       this.#parts.disk.run(
         cx,

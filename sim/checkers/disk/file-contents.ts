@@ -87,7 +87,9 @@ export class FileContents implements Observer {
     const readsList = verb === "readAt" && name.endsWith("/joinedMembers") && this.#adopted.has(host);
     if (outcome.kind === "failed") return void (this.#mayPresumeJoined ||= readsList || outcome.error !== "missing");
     const isLog = verb === "append" && name.includes("/log.");
-    if (!(isLog || (verb === "rename" && name.endsWith(".tmp"))) || recoveries.isOff) return;
+    // The history may have been replaced by the time of this file's rename.
+    const isCommit = verb === "append" && name.startsWith(COMMIT_FILE);
+    if (!(isLog || isCommit || (verb === "rename" && name.endsWith(".tmp"))) || recoveries.isOff) return;
     this.#mayPresumeJoined ||= disks.mayBeDamaged(host);
     const { disk } = ensemble().host(host);
     const file = disk.file(otherName || name);
@@ -95,7 +97,9 @@ export class FileContents implements Observer {
     if (file === undefined) return;
     const wrong = isLog
       ? wrongInLog(name, bytes!, file.filled - bytes!.length)
-      : this.#wrongIn(host, otherName, file.read(0, file.filled));
+      : isCommit
+        ? this.#wrongInCommit(host, bytes!)
+        : this.#wrongIn(host, otherName, file.read(0, file.filled));
     if (wrong && !disks.mayBeDamaged(host))
       report("F6", finding`${{ server: host }} wrote ${otherName || name}, but ${wrong}`);
   }
@@ -107,7 +111,6 @@ export class FileContents implements Observer {
     if (epoch !== undefined && !/^\d+$/.test(text)) return "it is not a decimal number";
     if (epoch === "currentEpoch" && text !== "0") this.#adopted.add(host);
     if (name === LINEAGE_FILE) return this.#wrongInLineage(text, bytes);
-    if (name === COMMIT_FILE) return this.#wrongInCommit(host, text, bytes);
     if (name.endsWith("/joinedMembers") && !this.#mayPresumeJoined) {
       const stranger = text.match(/\d+/g)?.find((id) => !this.#adopted.has(nameOf(Number(id))));
       return stranger && finding`server ${stranger} has never adopted an epoch`;
@@ -130,8 +133,8 @@ export class FileContents implements Observer {
     return this.#lineages.get(span) !== shared && "another server has a different lineage with that span";
   }
 
-  #wrongInCommit(host: string, text: string, bytes: Uint8Array): Finding | string | false {
-    const [, body = "", hex = "", crc] = COMMIT.exec(text) ?? [];
+  #wrongInCommit(host: string, bytes: Uint8Array): Finding | string | false {
+    const [, body = "", hex = "", crc] = COMMIT.exec(decodeUtf8(bytes, 0, bytes.length)) ?? [];
     if ((crc32(bytes, 0, body.length) >>> 0).toString(16) !== crc) return "its format or its checksum is wrong";
     const zxid = Number.parseInt(hex, 16);
     if (zxid > this.#committed) return finding`no leader has committed ${{ zxid }}`;

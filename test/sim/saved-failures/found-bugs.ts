@@ -15,6 +15,9 @@ const withoutEarlierFiles = (find: string) => ({ violates: "Q2", edits: [EARLIER
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
+  "observer-records-a-commit-of-its-freed-tree": {
+    bug: patch("F6", "core/server/peer/lifecycle.js", "this.role?.isInstalling === true", "false"),
+  },
   // A planted bug, which an exemption of H5 must not excuse.
   "quorum-outlasts-the-vote-of-a-later-member": {
     bug: patch(
