@@ -46,16 +46,10 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   const failure = runJobReadOnly(config, (io) => lineage.load(io, { lastZxid: ZXID_ZERO }));
   if (failure instanceof StorageError) throw failure;
   const named = copy && lastTxnAt(lineage.spans, copy.zxid);
-  const isForeign = copy !== undefined && (copy.ensemble !== (lineage.identity?.id ?? 0) || lineage.isGivenUp);
   const [snapshot] = historyOf(config).snapshots;
   const epoch = epochOf(Math.max(logs.at(-1)?.zxid ?? 0, snapshot?.zxid ?? 0) as Zxid);
-  const fork = copy !== undefined && !isForeign && lineage.openChoice?.kind === "fork" ? lineage.openChoice : undefined;
-  // Two sides that took writes while apart have used the same zxids.
-  const mayHaveDiverged =
-    fork === undefined
-      ? isForeign || (copy !== undefined && epoch > epochOf(copy.zxid))
-      : fork.sharedUpTo === undefined;
-  const after = mayHaveDiverged ? ZXID_ZERO : (fork?.sharedUpTo ?? named ?? survivingZxid(config));
+  const { isForeign, isOwnFork, sharedUpTo, lacksAfter, mayHaveDiverged } = compare(lineage, epoch, copy);
+  const after = mayHaveDiverged ? ZXID_ZERO : (sharedUpTo ?? named ?? survivingZxid(config));
   const { lines, damage, lastLogged } = writesAfter(config, logs, after);
   const last = Math.max(lastLogged, snapshot?.zxid ?? 0);
 
@@ -64,7 +58,7 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   if (last === 0) yield "No transaction was found on this member.";
   else if (copy === undefined) yield `This member loads up to ${hex(after)}. A better copy may have its later writes.`;
   else if (isEmptyCopy(copy)) yield "An empty start gives up this member's whole history.";
-  else if (isForeign && named === last)
+  else if (isForeign && named === last && lacksAfter === undefined)
     yield (
       'The copy ends where this member does. If "vivarium status" says that it is this member\'s, nothing is given ' +
       "up here. Otherwise this member's whole history may be."
@@ -74,7 +68,8 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
       "The copy is not shown to have this member's history, so all of that may be given up. If the two sides were " +
       "once one ensemble, the writes from before they parted stay."
     );
-  else if (fork !== undefined)
+  else if (isOwnFork) yield `The chosen copy is of this member's side, and ends at ${hex(copy.zxid)}.`;
+  else if (sharedUpTo !== undefined)
     yield `The chosen copy has this member's history only up to ${hex(after)}. This member gives up its later writes.`;
   else {
     yield `The chosen copy ends at ${hex(copy.zxid)}. This member gives up its later writes, unless the copy has received them since.`;
@@ -85,7 +80,10 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   }
   if (logs.length > 0) {
     yield* lines;
-    if (mayHaveDiverged && named !== undefined && named > 0) {
+    if (mayHaveDiverged && lacksAfter !== undefined) {
+      yield `The copy has none of this member's writes after ${hex(lacksAfter)}, so at least those are given up.`;
+      yield* writesAfter(config, logs, lacksAfter).lines;
+    } else if (mayHaveDiverged && named !== undefined && named > 0) {
       yield IF_SAME_HISTORY;
       yield* writesAfter(config, logs, named).lines;
     }
@@ -95,6 +93,33 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   if (snapshot !== undefined && snapshot.zxid > after)
     yield `A snapshot may hold more: ${printCommand(pathOf(config, snapshot.file))}`;
   yield "Other members' files were not read. To see their writes, run this command beside each, with --dry-run.";
+}
+
+/** What a member's lineage shows of a copy, of which only the name is known. */
+interface Comparison {
+  /** The copy has another id than the member's data. */
+  readonly isForeign?: boolean;
+  readonly isOwnFork?: boolean;
+  /** The last txn that both have. */
+  readonly sharedUpTo?: Zxid | undefined;
+  /** The copy has none of the member's txns after this one. It may lack earlier ones too. */
+  readonly lacksAfter?: Zxid | undefined;
+  readonly mayHaveDiverged?: boolean;
+}
+
+/** `epoch` is the latest in the member's files. */
+function compare(lineage: Lineage, epoch: number, copy: CopyName | undefined): Comparison {
+  if (copy === undefined) return {};
+  const fork = lineage.openChoice?.kind === "fork" ? lineage.openChoice : undefined;
+  // Two sides that took writes while apart have used the same zxids.
+  const isAhead = epoch > epochOf(copy.zxid);
+  if (fork?.id === copy.ensemble) return { isOwnFork: true, mayHaveDiverged: isAhead };
+  const isForeign = copy.ensemble !== (lineage.identity?.id ?? 0) || lineage.isGivenUp;
+  // A fork has the id of a span that it lacks.
+  const lacksAfter = lineage.spans.find(({ id }) => id === copy.ensemble)?.after;
+  if (fork?.sharedUpTo !== undefined && (!isForeign || lacksAfter !== undefined))
+    return { sharedUpTo: fork.sharedUpTo };
+  return { isForeign, lacksAfter, mayHaveDiverged: isForeign || isAhead || fork !== undefined };
 }
 
 /** Oldest first. An unfinished repair may have renamed the history to `damaged-*`. */

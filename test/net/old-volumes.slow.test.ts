@@ -7,14 +7,18 @@ import { ADMIN, eventually, leaderFirst, Site, startAll, startThree } from "./si
 const RECORD = "data/version-2/lastCommitted";
 const WRITES = 20;
 
-/** `end` takes the current member down. It has started again when this returns. */
-async function besideOldVolumes(end: (current: Site) => Promise<unknown>) {
+type Step = (current: Site) => Promise<unknown>;
+
+/** `end` takes the current member down. It has started again when this returns. `first` comes before the writes. */
+async function besideOldVolumes(end: Step, first?: Step) {
   const sites = await startThree(...ADMIN, "preAllocSize=1");
   await (await sites[0]!.connect()).create("/early");
   await Promise.all(sites.map(({ server }) => server.stop()));
   const [current, ...old] = sites as [Site, Site, Site];
   for (const site of old) fs.cpSync(site.path("data/version-2"), site.path("copy"), { recursive: true });
   await startAll(sites);
+  await first?.(current);
+  await leaderFirst(sites);
   const zk = await current.connect();
   for (let i = 0; i < WRITES; i++) await zk.create(`/late${i}`);
   await zk.close();
@@ -24,9 +28,11 @@ async function besideOldVolumes(end: (current: Site) => Promise<unknown>) {
     fs.rmSync(site.path("data/version-2"), { recursive: true });
     fs.renameSync(site.path("copy"), site.path("data/version-2"));
   }
-  // The second start gives them a later epoch than the current member's.
-  await Promise.all((await startAll(old)).map(({ server }) => server.stop()));
+  // The last start gives them a later epoch than the current member's.
+  for (let starts = first ? 2 : 1; starts > 0; starts--)
+    await Promise.all((await startAll(old)).map(({ server }) => server.stop()));
   await startAll(old);
+  await (await old[0].connect()).create("/other");
   current.log = "";
   await current.start();
   return { sites, current, old };
@@ -47,6 +53,11 @@ async function countAt(site: Site): Promise<number> {
   return (await zk.getChildren("/")).filter((name) => name.startsWith("late")).length;
 }
 
+function countsOf(site: Site, copy: string): number[] {
+  const { stdout } = runVivarium(["data", "accept-loss", site.file, "--copy", copy, "--dry-run"]);
+  return Array.from(stdout.matchAll(/^Readable writes.*?: (\d+)/gm), ([, count]) => Number(count));
+}
+
 const stop = (current: Site) => current.server.stop();
 
 async function killOnceRecorded(current: Site) {
@@ -61,10 +72,22 @@ test.each([
 ])("a %s member waits, counts the writes at stake, and serves them once it is chosen", async (_, end) => {
   const { sites, current, old } = await besideOldVolumes(end);
   const [own, theirs] = await offersOf(current);
-  const dryRun = runVivarium(["data", "accept-loss", current.file, "--copy", theirs!, "--dry-run"]);
-  expect(dryRun.stdout).toMatch(new RegExp(`Readable writes after 0x\\w+: ${WRITES},`));
+  expect(countsOf(current, theirs!)).toEqual([WRITES]);
+  expect(countsOf(current, own!)).toEqual([0]);
+  expect(countsOf(old[0]!, own!)).toEqual([2, 1]);
   expect(await countAt(old[0]!)).toBe(0);
 
+  current.write("data/accept-loss", `${Date.now()} ${own}`);
+  for (const site of await leaderFirst(sites)) expect(await countAt(site)).toBe(WRITES);
+});
+
+test("a member waits beside volumes from before an online restore", async () => {
+  const { sites, current } = await besideOldVolumes(stop, async (site) => {
+    const headers = { authorization: "ip" };
+    const backup = await (await site.http("snapshot", { headers })).arrayBuffer();
+    expect((await site.http("restore", { method: "POST", headers, body: backup })).status).toBe(200);
+  });
+  const [own] = await offersOf(current);
   current.write("data/accept-loss", `${Date.now()} ${own}`);
   for (const site of await leaderFirst(sites)) expect(await countAt(site)).toBe(WRITES);
 });

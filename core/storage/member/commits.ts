@@ -51,12 +51,22 @@ export interface OwnCommits {
  * The fork that a member becomes, if the leader of `epoch` lacks a txn that the member knows to be committed, and no
  * operator has accepted a loss since.
  */
-export function forkUnder(own: OwnCommits, epoch: number, { spans, loss }: SharedLineage): OpenChoice | undefined {
-  const mine = own.lineage.spans;
-  if (epoch - own.epoch >= LOSS_EPOCH_JUMP / 2 || (loss?.zxid ?? -1) > (own.lineage.loss?.zxid ?? -1)) return undefined;
-  const parting = partingBefore(mine, spans, lastCommitted(mine, own.last, own.served));
-  const spanIds = mine.map(({ id }) => id).filter((id) => !spans.some((span) => span.id === id));
-  return parting && { kind: "fork", id: parting.span.id, spanIds, sharedUpTo: parting.sharedUpTo };
+export function forkUnder(own: OwnCommits, epoch: number, theirs: SharedLineage): OpenChoice | undefined {
+  const { spans, loss, identity } = own.lineage;
+  if (epoch - own.epoch >= LOSS_EPOCH_JUMP / 2 || (theirs.loss?.zxid ?? -1) > (loss?.zxid ?? -1)) return undefined;
+  const zxid = lastCommitted(spans, own.last, own.served);
+  if (!["dropped", "other"].includes(relate(spans, theirs.spans, zxid))) return undefined;
+  const spanIds = spans.map(({ id }) => id).filter((id) => !theirs.spans.some((span) => span.id === id));
+  if (spanIds.length < spans.length) {
+    const parting = partingBefore(spans, theirs.spans, zxid);
+    return parting && { kind: "fork", id: parting.span.id, spanIds, sharedUpTo: parting.sharedUpTo };
+  }
+  // A seeding draws another identity. An online restore keeps it, and begins the lineage after every commit. So a lineage
+  // that begins earlier is from before this member's restore, or from before its oldest span.
+  const [first] = theirs.spans;
+  const isFromBefore =
+    identity !== undefined && identity.id === theirs.identity?.id && first !== undefined && first.from <= zxid;
+  return isFromBefore ? { kind: "fork", id: first.id, spanIds } : undefined;
 }
 
 /** Where two histories have parted. */
@@ -67,16 +77,13 @@ interface Parting {
   readonly sharedUpTo: Zxid;
 }
 
-/**
- * Undefined unless `theirs` continues a common history without the txn `zxid`. A seeding and a restore leave no common
- * span. Nothing is concluded across a standalone server's span, or an epoch that Apache has led.
- */
+/** Nothing is concluded across a standalone server's span, or an epoch that Apache has led. */
 function partingBefore(mine: Spans, theirs: Spans, zxid: Zxid): Parting | undefined {
   const common = theirs.findLastIndex(({ from, id }) => from <= zxid && mine.some((own) => own.id === id));
   const later = common < 0 ? [] : theirs.slice(common + 1);
   const [span] = later;
   const isRecorded = later.every(({ from, after }) => counterOf(from) === 0 && (after === 0 || spanOf(theirs, after)));
-  if (span === undefined || !isRecorded || !["dropped", "other"].includes(relate(mine, theirs, zxid))) return undefined;
+  if (span === undefined || !isRecorded) return undefined;
   const own = mine.find(({ from }) => from > theirs[common]!.from);
   return { span, sharedUpTo: Math.min(span.after, own?.after ?? Infinity) as Zxid };
 }
