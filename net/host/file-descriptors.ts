@@ -2,18 +2,10 @@
 import fs from "node:fs";
 import type { Socket } from "node:net";
 import type { Millis } from "../../core/actor.ts";
-import { cite } from "../../core/base/manual.ts";
-import { wordOf } from "../../core/protocol/words.ts";
-import { keyOf } from "./handshakes.ts";
 
 /** How long the limit is cached. It can be changed from outside the process. */
 const LIMIT_KEPT: Millis = 1000;
 const WARNED_EVERY: Millis = 60_000;
-/** The time that a connection with a lent descriptor has for its TLS handshake and its four-letter word. */
-const WORD_WITHIN: Millis = 5000;
-const WORD_BYTES = 4;
-/** A shortage is reported for so long after a refusal, because the caller may get a descriptor that a client has just freed. */
-const SHORTAGE_LASTS: Millis = 5000;
 
 /** The last limit that was read. With no descriptor left, it cannot be read again. */
 let limit: number | undefined;
@@ -54,12 +46,12 @@ export function descriptorCeiling(max: number, kind: ConnectionKind): number {
   return { peer, http, client: http - share(max, 16, 32) }[kind];
 }
 
-function share(max: number, part: number, most: number): number {
+export function share(max: number, part: number, most: number): number {
   return Math.min(Math.ceil(max / part), most);
 }
 
 /** `_handle` is internal to Node. Without it nothing is refused. */
-function numberOf(socket: object): number {
+export function numberOf(socket: object): number {
   return (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
 }
 
@@ -74,15 +66,18 @@ export function refusedForDescriptors(): number {
  * counts lingering sockets, and whatever else the process has open.
  */
 export class DescriptorReserve {
+  refusedAt: Millis = -Infinity;
   readonly #warn: (message: string, fields: Readonly<Record<string, unknown>>) => void;
   #readAt: Millis = -Infinity;
-  #refusedAt: Millis = -Infinity;
   readonly #warnedAt: Record<ConnectionKind, Millis> = { client: -Infinity, http: -Infinity, peer: -Infinity };
-  /** The client ports' connections that use reserved descriptors, oldest first. */
-  readonly #loans: Map<string, { readonly socket: Socket; hasAsked: boolean }> = new Map();
 
   constructor(warn: (message: string, fields: Readonly<Record<string, unknown>>) => void) {
     this.#warn = warn;
+  }
+
+  /** As of the last call of {@link hasRoom}. */
+  get limit(): number | undefined {
+    return limit;
   }
 
   /** Whether a new connection may keep the descriptor `open`. */
@@ -99,64 +94,13 @@ export class DescriptorReserve {
   admits(socket: Socket, kind: ConnectionKind): boolean {
     const open = numberOf(socket);
     if (this.hasRoom(kind, open)) return true;
-    this.#countRefusal(kind, socket.remoteAddress, open);
+    this.countRefusal(kind, socket.remoteAddress, open);
     return false;
   }
 
-  /**
-   * As {@link admits}, for a port that answers four-letter words. Where there is no room for a client, it lends `socket`
-   * a reserved descriptor, so that a health check can still ask. Pass the connection to {@link screen} then.
-   */
-  admitsOrLends(socket: Socket): boolean {
-    const open = numberOf(socket);
-    if (this.hasRoom("client", open) || !this.hasRoom("peer", open)) return this.admits(socket, "client");
-    // They get half of HTTP's share. Silent connections must not lock out a health check, so the oldest gives way.
-    if (this.#loans.size >= share(limit!, 32, 16)) {
-      const loans = [...this.#loans];
-      const [key, oldest] = loans.find(([, { hasAsked }]) => !hasAsked) ?? loans[0]!;
-      this.#loans.delete(key);
-      oldest.socket.destroy();
-    }
-    const [key, from, loan] = [keyOf(socket), socket.remoteAddress, { socket, hasAsked: false }];
-    this.#loans.set(key, loan);
-    const timer = setTimeout(() => loan.hasAsked || socket.destroy(), WORD_WITHIN).unref();
-    socket.once("close", () => {
-      clearTimeout(timer);
-      if (this.#loans.get(key) === loan) this.#loans.delete(key);
-      if (!loan.hasAsked) this.#countRefusal("client", from, open);
-    });
-    return true;
-  }
-
-  /**
-   * Calls `accept`, unless `socket` has a lent descriptor and does not begin with a four-letter word. It may be the TLS
-   * socket above the one that was admitted.
-   */
-  screen(socket: Socket, accept: () => void): void {
-    const loan = this.#loans.size === 0 ? undefined : this.#loans.get(keyOf(socket));
-    if (loan === undefined) return accept();
-    const drop = (): void => void socket.destroy();
-    let first: Buffer = Buffer.alloc(0);
-    const onData = (bytes: Buffer): void => {
-      first = Buffer.concat([first, bytes]);
-      if (first.length < WORD_BYTES) return;
-      if (wordOf(first.readInt32BE()) === undefined) return drop();
-      loan.hasAsked = true;
-      socket.pause().off("data", onData).off("end", drop).off("error", drop).unshift(first);
-      accept();
-    };
-    socket.on("error", drop).on("end", drop).on("data", onData).resume();
-  }
-
-  /** For `vivarium status`, whose own connection usually has a lent descriptor during a shortage. */
-  get shortage(): string | undefined {
-    if (this.#loans.size === 0 && performance.now() >= this.#refusedAt + SHORTAGE_LASTS) return undefined;
-    return `this server is short of file descriptors, and refuses new clients; it may open ${limit!} files. Follow ${cite("fileDescriptors")}`;
-  }
-
-  #countRefusal(kind: ConnectionKind, from: string | undefined, open: number): void {
+  countRefusal(kind: ConnectionKind, from: string | undefined, open: number): void {
     refused++;
-    const now = (this.#refusedAt = performance.now());
+    const now = (this.refusedAt = performance.now());
     if (now < this.#warnedAt[kind] + WARNED_EVERY) return;
     this.#warnedAt[kind] = now;
     const message = "running out of file descriptors: refusing new connections; raise `ulimit -n`";

@@ -121,7 +121,7 @@ export class NetHost {
   }
 
   get descriptorShortage(): string | undefined {
-    return this.#tcp.descriptors.shortage;
+    return this.#tcp.loans?.shortage;
   }
   get pendingHandshakes(): number {
     return this.#tcp.handshaking.size;

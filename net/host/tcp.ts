@@ -11,6 +11,7 @@ import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
 import type { BufferPool } from "../../core/base/buffer-pool.ts";
 import type { BareSocket, BareSockets } from "./bare-socket.ts";
 import { bindAddress, hostToListenOn } from "./bind-address.ts";
+import type { DescriptorLoans } from "./descriptor-loans.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
 import { Link, detailOf, readInto } from "./connection.ts";
@@ -29,8 +30,8 @@ export interface Listener {
   readonly backlog?: number | undefined;
   readonly keepAlive?: boolean | undefined;
   readonly tls?: TlsListener | undefined;
-  /** A server's client port, which answers four-letter words even if it has no descriptors for clients. */
-  readonly answersWords?: boolean | undefined;
+  /** For a server's client port. The server passes the class, so that a client does not load it. */
+  readonly Loans?: typeof DescriptorLoans | undefined;
 }
 
 export interface TlsListener {
@@ -100,7 +101,9 @@ export class Tcp {
   /** The sockets below TLS, which are open before their link exists, if it ever does. */
   readonly #rawSockets: Set<Socket> = new Set();
   #dirty: Link[] = [];
-  readonly descriptors: DescriptorReserve;
+  readonly #descriptors: DescriptorReserve;
+  /** Set once a client port listens. */
+  loans: DescriptorLoans | undefined;
   /** Counted for client ports. */
   failedHandshakes = 0;
   readonly handshaking: Handshakes = new Handshakes();
@@ -126,7 +129,7 @@ export class Tcp {
     this.#bareSockets = Bare && new Bare(this.#linkHost.readBuffer, warn);
     this.#dialling = dialling;
     this.#events = events;
-    this.descriptors = new DescriptorReserve(warn);
+    this.#descriptors = new DescriptorReserve(warn);
     this.#nextConn = nextConn;
   }
 
@@ -138,8 +141,8 @@ export class Tcp {
     });
     const isPeer = isPeerPort(listener);
     const kind = isPeer ? "peer" : "client";
-    const admits = (socket: Socket): boolean =>
-      listener.answersWords === true ? this.descriptors.admitsOrLends(socket) : this.descriptors.admits(socket, kind);
+    const loans = listener.Loans && (this.loans ??= new listener.Loans(this.#descriptors));
+    const admits = (socket: Socket): boolean => loans?.admitsOrLends(socket) ?? this.#descriptors.admits(socket, kind);
     const options = {
       allowHalfOpen: true,
       noDelay: true,
@@ -175,7 +178,7 @@ export class Tcp {
           this.#bareSockets?.accept(
             server,
             options.keepAlive,
-            (fd) => this.descriptors.hasRoom(kind, fd),
+            (fd) => this.#descriptors.hasRoom(kind, fd),
             (socket) => this.#acceptBare(socket, listener),
           );
         server.on("error", (error) => this.#events.log("warn", "accepting failed", { error: error.message }));
@@ -333,7 +336,8 @@ export class Tcp {
   }
 
   #acceptStream(socket: Socket, port: Port, subject: string | undefined): void {
-    this.descriptors.screen(socket, () => this.#addStream(socket, port, subject));
+    if (this.loans === undefined) this.#addStream(socket, port, subject);
+    else this.loans.screen(socket, () => this.#addStream(socket, port, subject));
   }
 
   #addStream(socket: Socket, port: Port, subject: string | undefined): void {

@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { runVivarium } from "../support/launch.ts";
-import { ADMIN, eventually, leaderFirst, Site, startAll, startThree } from "./site.ts";
+import { ADMIN, eventually, leaderFirst, type Site, startAll, startThree } from "./site.ts";
 
 const RECORD = "data/version-2/lastCommitted";
 const WRITES = 20;

@@ -10,7 +10,7 @@ const ROLLED_BACK = { spans: [FIRST, span(4, z(1, 5))] };
 const IDENTITY = { id: 7, beganEmpty: false, since: 0 };
 const SERVED = { zxid: z(1, 9), spanId: 1 };
 
-function forkOf({ spans = [FIRST], last = z(1, 9), served = undefined, loss = undefined }, theirs = ROLLED_BACK) {
+function forkOf({ spans = [FIRST], last = z(1, 9), served, loss }, theirs = ROLLED_BACK) {
   const epoch = (spans) => spans.at(-1).from / 2 ** 32;
   return forkUnder(
     { lineage: { spans, loss, identity: IDENTITY }, epoch: epoch(spans), last, served },

@@ -43,7 +43,7 @@ const procedure = (steps: ProcedureStep[], more: Partial<Scenario> = {}): Scenar
 function outcomeOf(given: Scenario) {
   const { violation, log } = runWithLog(given);
   expect(violation).toBeUndefined();
-  const hosts = (lines) => [...new Set(lines.map(({ host }) => host))].sort();
+  const hosts = (lines) => ALL.filter((name) => lines.some(({ host }) => host === name));
   return {
     refused: hosts(log.filter(({ fields }) => fields?.reason === REFUSAL)),
     setAside: hosts(log.filter(({ message }) => message.startsWith("set aside"))),
