@@ -109,7 +109,7 @@ test("a leader that restarts immediately is not re-elected by its followers' sta
 });
 
 test("a minority elects no leader, and joins soon after the others start", () => {
-  const world = new World(configOf(range(5))).start([1, 4]);
+  const world = new World(configOf(range(5)), { emptyStartNeedsAllVoters: false }).start([1, 4]);
   world.pass(60_000);
   expect([...world.decided]).toEqual([]);
   world.start([2]);
@@ -166,7 +166,7 @@ test("observers find the leader, now and after a fail-over, and never lead", () 
 test("groups and weights determine the quorum and which servers can lead", () => {
   const groups = "group.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9\nweight.9=0\nweight.7=0";
   const config: QuorumConfig = configOf(range(9), [], groups);
-  const world = new World(config).start([1, 2, 3, 4, 9, 7]);
+  const world = new World(config, { emptyStartNeedsAllVoters: false }).start([1, 2, 3, 4, 9, 7]);
   // One whole group, and less than half of the two others: 7 and 9 weigh nothing.
   world.pass(5000);
   expect([...world.decided]).toEqual([]);

@@ -17,7 +17,10 @@ export class World {
   readonly decided = new Set<string>();
   readonly #ids: number[];
 
-  constructor(members: QuorumConfig, { seed = 1, disks = new Map<number, Disk>() } = {}) {
+  constructor(
+    members: QuorumConfig,
+    { seed = 1, disks = new Map<number, Disk>(), emptyStartNeedsAllVoters = true } = {},
+  ) {
     const claiming = (peer: Peer): Peer => {
       const host = peer.electionHost;
       const [lastZxid, currentEpoch] = [host.lastZxid.bind(host), host.currentEpoch.bind(host)];
@@ -30,6 +33,7 @@ export class World {
       members: members.text(),
       electionConnectTimeout: 1000,
       initLimit: 5,
+      emptyStartNeedsAllVoters,
     };
     this.#ids = [...members.members.keys()];
     this.ensemble = new Ensemble({
