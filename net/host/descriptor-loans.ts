@@ -3,9 +3,9 @@ import type { Socket } from "node:net";
 import type { Millis } from "../../core/actor.ts";
 import { cite } from "../../core/base/manual.ts";
 import { wordOf } from "../../core/protocol/words.ts";
-import type { DescriptorReserve } from "./file-descriptors.ts";
-import { numberOf, share } from "./file-descriptors.ts";
+import { DescriptorReserve, numberOf, share } from "./file-descriptors.ts";
 import { keyOf } from "./handshakes.ts";
+import type { Loans, TcpEvents } from "./tcp.ts";
 
 /** The time that a connection with a lent descriptor has for its TLS handshake and its four-letter word. */
 const WORD_WITHIN: Millis = 5000;
@@ -13,7 +13,11 @@ const WORD_BYTES = 4;
 /** A shortage is reported for so long after a refusal, because the caller may get a descriptor that a client has just freed. */
 const SHORTAGE_LASTS: Millis = 5000;
 
-export class DescriptorLoans {
+export function createLoans(log: TcpEvents["log"]): Loans {
+  return new DescriptorLoans(new DescriptorReserve((message, fields) => log("warn", message, fields)));
+}
+
+class DescriptorLoans implements Loans {
   readonly #reserve: DescriptorReserve;
   /** The client ports' connections that use reserved descriptors, oldest first. */
   readonly #loans: Map<string, { readonly socket: Socket; hasAsked: boolean }> = new Map();

@@ -11,7 +11,6 @@ import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
 import type { BufferPool } from "../../core/base/buffer-pool.ts";
 import type { BareSocket, BareSockets } from "./bare-socket.ts";
 import { bindAddress, hostToListenOn } from "./bind-address.ts";
-import type { DescriptorLoans } from "./descriptor-loans.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
 import { Link, detailOf, readInto } from "./connection.ts";
@@ -30,8 +29,15 @@ export interface Listener {
   readonly backlog?: number | undefined;
   readonly keepAlive?: boolean | undefined;
   readonly tls?: TlsListener | undefined;
-  /** For a server's client port. The server passes the class, so that a client does not load it. */
-  readonly Loans?: typeof DescriptorLoans | undefined;
+  /** For a server's client port. */
+  readonly createLoans?: ((log: TcpEvents["log"]) => Loans) | undefined;
+}
+
+/** See descriptor-loans.ts, which a client neither loads nor packs. */
+export interface Loans {
+  readonly shortage: string | undefined;
+  admitsOrLends(socket: Socket): boolean;
+  screen(socket: Socket, accept: () => void): void;
 }
 
 export interface TlsListener {
@@ -103,7 +109,7 @@ export class Tcp {
   #dirty: Link[] = [];
   readonly #descriptors: DescriptorReserve;
   /** Set once a client port listens. */
-  loans: DescriptorLoans | undefined;
+  loans: Loans | undefined;
   /** Counted for client ports. */
   failedHandshakes = 0;
   readonly handshaking: Handshakes = new Handshakes();
@@ -141,7 +147,7 @@ export class Tcp {
     });
     const isPeer = isPeerPort(listener);
     const kind = isPeer ? "peer" : "client";
-    const loans = listener.Loans && (this.loans ??= new listener.Loans(this.#descriptors));
+    const loans = listener.createLoans && (this.loans ??= listener.createLoans(this.#events.log.bind(this.#events)));
     const admits = (socket: Socket): boolean => loans?.admitsOrLends(socket) ?? this.#descriptors.admits(socket, kind);
     const options = {
       allowHalfOpen: true,

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import type { Address, Facts, Port } from "../../core/actor.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { AddressBook } from "../host/address-book.ts";
-import { DescriptorLoans } from "../host/descriptor-loans.ts";
+import { createLoans } from "../host/descriptor-loans.ts";
 import type { NetHost } from "../host/host.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
 import { isPeerPort, joinAddress, splitAddress } from "../host/tcp.ts";
@@ -46,7 +46,7 @@ export async function portsOf(config: ServeConfig, log?: Facts["log"]): Promise<
 /** A client port that a reconfiguration adds, without its address. Throws if it cannot have TLS. */
 export async function addedListener(config: ServeConfig, port: Port, log: Facts["log"]): Promise<Listener> {
   const { backlog, keepAlive, preferIPv6, preferIPv4Stack, where } = config;
-  const plain = { port, tcpPort: 0, backlog, keepAlive, preferIPv6, preferIPv4Stack, Loans: DescriptorLoans };
+  const plain = { port, tcpPort: 0, backlog, keepAlive, preferIPv6, preferIPv4Stack, createLoans };
   if (port !== "secureClient") return plain;
   const settings = config.ensemble?.clientTls;
   if (settings === undefined) throw new Error("a TLS port needs ssl.keyStore.location and ssl.trustStore.location");
@@ -73,7 +73,7 @@ export function listenersOf(config: ServeConfig): Listener[] {
         keepAlive,
         preferIPv6,
         preferIPv4Stack,
-        Loans: DescriptorLoans,
+        createLoans,
       });
   }
   return listeners;

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { connect } from "../../net/client/client.ts";
-import { eventually, QUORUM_SASL, SASL_PROVIDER, Site, threeSites } from "../net/site.ts";
+import { eventually, NO_WAIT, QUORUM_SASL, SASL_PROVIDER, Site, threeSites } from "../net/site.ts";
 import { startKdc } from "./support/kdc.ts";
 import { fourLetterWord, freePort, Process, temporaryDirectory } from "./support/processes.ts";
 import { repositoryPath } from "./support/servers.ts";
@@ -57,7 +57,7 @@ async function idOf(port: number, principal: string): Promise<string> {
 test("members waiting for a silent KDC stay responsive, obey SIGTERM, and elect a leader once it is back", async () => {
   const resume = silenceKdc();
   const lines = [...JAAS, ...QUORUM_SASL, "quorum.auth.kerberos.servicePrincipal=zookeeper/_HOST", "tickTime=400"];
-  const members = await Promise.all((await threeSites(lines)).map((site) => serve(site)));
+  const members = await Promise.all((await threeSites([...lines, NO_WAIT])).map((site) => serve(site)));
   const { server, port } = members[2]!;
   await eventually(() => expect(server.output).toContain("check that the KDC answers"));
   expect(await fourLetterWord(port, "ruok")).toBe("imok");

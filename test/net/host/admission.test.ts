@@ -4,8 +4,8 @@ import fs from "node:fs";
 import net from "node:net";
 import { PassThrough } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DescriptorLoans } from "../../../net/host/descriptor-loans.ts";
-import { descriptorCeiling, DescriptorReserve, refusedForDescriptors } from "../../../net/host/file-descriptors.ts";
+import { createLoans } from "../../../net/host/descriptor-loans.ts";
+import { descriptorCeiling, refusedForDescriptors } from "../../../net/host/file-descriptors.ts";
 import { CLIENT_HANDSHAKES_MAX, Handshakes, PEER_HANDSHAKES_MAX } from "../../../net/host/handshakes.ts";
 
 const socketFrom = (port: number): net.Socket => Object.defineProperty(new net.Socket(), "remotePort", { value: port });
@@ -33,7 +33,7 @@ test("with too many pending handshakes, a client port refuses the newest and a p
 /** Under a limit of 128, clients get the descriptors below 88, and four connections may borrow one below 112. */
 function lending() {
   const read = vi.spyOn(fs, "readFileSync").mockReturnValue("Max open files 128 128");
-  const reserve = new DescriptorLoans(new DescriptorReserve(() => {}));
+  const reserve = createLoans(() => {});
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   onTestFinished(() => {
     vi.useRealTimers();
