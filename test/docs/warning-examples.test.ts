@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { WARNINGS } from "../../testing/warnings/table.ts";
+import { WARNINGS } from "../../testing/warnings/warning.ts";
 import type { WarningId } from "../../testing/warnings/warning.ts";
 import { exampleOf } from "./warning-examples.ts";
 
-const ROWS = Object.values(WARNINGS).flatMap((rows) => Object.entries<readonly string[]>(rows));
+const ROWS = [...WARNINGS].map(([id, { templates }]) => [id, templates] as const);
 
 test("the manual shows each warning's message and remedy as sentences, without placeholders", () => {
   for (const [id, templates] of ROWS) {

@@ -22,7 +22,10 @@ export const APACHE_BEHAVIOURS: Readonly<Record<string, Behaviour>> = {
   "inexact quota": { row: "a hard quota meets concurrent writes or a `multi`", flags: ["quotaIgnoresPending"] },
 };
 
-export const LIKE_APACHE: Bugs = Object.freeze({
-  ...NO_BUGS,
-  ...Object.fromEntries(Object.values(APACHE_BEHAVIOURS).flatMap(({ flags }) => flags.map((flag) => [flag, true]))),
-});
+/** `behaviours`: keys of `APACHE_BEHAVIOURS`. */
+export function bugsFor(behaviours: readonly string[]): Bugs {
+  const flags = behaviours.flatMap((name) => APACHE_BEHAVIOURS[name]!.flags);
+  return Object.freeze({ ...NO_BUGS, ...Object.fromEntries(flags.map((flag) => [flag, true])) });
+}
+
+export const LIKE_APACHE: Bugs = bugsFor(Object.keys(APACHE_BEHAVIOURS));

@@ -6,7 +6,10 @@ interface JestState extends ExpectState {
   currentTestIdentity?(): object | undefined;
 }
 
-export type JestListener = (event: { readonly name: string; readonly test?: { readonly errors: unknown[] } }) => void;
+export type JestListener = (
+  event: { readonly name: string; readonly test?: { readonly errors: unknown[] } },
+  state: { readonly unhandledErrors: unknown[] },
+) => void;
 
 const MATCHERS = Symbol.for("$$jest-matchers-object");
 const LISTENERS = Symbol.for("EVENT_HANDLERS");

@@ -62,15 +62,11 @@ function undecided(runner: Runner, failure: Failure): Warning {
   const place = placeOf(failure);
   const { key, quotes, ...facts } =
     source.kind === "process" ? describeProcess(source.actor.name, what, place) : describeCheck(failure);
-  const wordedAs = (id: "undecided" | "undecided-earlier-write"): Warning => ({
-    ...warning(id, { ...facts, place, ended: describeEnd(runner) }, `undecided ${key}`),
+  return {
+    ...warning("undecided", { ...facts, place, ended: describeEnd(runner) }, `undecided ${key}`),
     quotes,
     stop: { property, what, at },
-  });
-  const slip = wordedAs("undecided");
-  if (runner.plan.isAddedOutage !== true) return slip;
-  // An entry of `intended` that silences the slip silences the notice too.
-  return { ...wordedAs("undecided-earlier-write"), silencedWith: slip };
+  };
 }
 
 function describeProcess(name: string, what: string, place: string | undefined): Described {

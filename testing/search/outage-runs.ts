@@ -20,10 +20,6 @@ export interface Shares {
   readonly step: number;
 }
 
-export interface OutageRun extends EnsembleOutage {
-  readonly turn: "usual" | "added";
-}
-
 /** The positions in a round at which each kind of turn begins. */
 interface Round {
   readonly length: number;
@@ -36,7 +32,7 @@ export class OutageRuns {
   #planned: readonly EnsembleOutage[] = [];
   #plannedAt = 0;
   /** By the number of the run. */
-  #waiting = new Map<number, OutageRun>();
+  #waiting = new Map<number, EnsembleOutage>();
   readonly #lostWrites = new Set<string | undefined>();
   /** Those that were lost before the present plan. */
   #lostBefore: ReadonlySet<string | undefined> = new Set();
@@ -47,7 +43,7 @@ export class OutageRuns {
   }
 
   /** Call it for each run. It calls `plan` when a round needs further outages. */
-  take(nth: number, plan: () => readonly EnsembleOutage[]): OutageRun | undefined {
+  take(nth: number, plan: () => readonly EnsembleOutage[]): EnsembleOutage | undefined {
     const { count } = this.#shares;
     const { length, addedFrom } = this.#roundOf(count);
     this.#runs = nth + 1;
@@ -86,25 +82,25 @@ export class OutageRuns {
     }
   }
 
-  #assign(count: number): Map<number, OutageRun> {
+  #assign(count: number): Map<number, EnsembleOutage> {
     const { length, addedFrom, usualFrom } = this.#roundOf(count);
-    const assigned = new Map<number, OutageRun>();
-    const fill = (outages: readonly EnsembleOutage[], turn: OutageRun["turn"], from: number, to: number): void => {
+    const assigned = new Map<number, EnsembleOutage>();
+    const fill = (outages: readonly EnsembleOutage[], from: number, to: number): void => {
       // The last run repeats the first.
       for (let nth = this.#plannedAt, next = 0; nth < count - 1; nth++) {
         const outage = outages[next];
         if (outage === undefined || from === to) return;
         if (nth % length < from || nth % length >= to) continue;
-        assigned.set(nth, { ...outage, turn });
+        assigned.set(nth, outage);
         next++;
       }
     };
-    fill(this.#planned, "usual", usualFrom, length);
+    fill(this.#planned, usualFrom, length);
     // If only time limits the search, this round may be its last.
     const reached = count === Infinity ? length - usualFrom : assigned.size;
     const isLeft = ({ earlierWrite }: EnsembleOutage): boolean =>
       earlierWrite !== undefined && !this.#lostBefore.has(earlierWrite);
-    fill(this.#planned.slice(reached).filter(isLeft), "added", addedFrom, usualFrom);
+    fill(this.#planned.slice(reached).filter(isLeft), addedFrom, usualFrom);
     return assigned;
   }
 

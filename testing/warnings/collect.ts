@@ -5,9 +5,7 @@ import type { Intended } from "./intended.ts";
 import type { Facts, Quotes, ReplayStop, Warning, WarningId } from "./warning.ts";
 import { warning } from "./warning.ts";
 
-const SLIPS_MAX = 10;
-const DECLARE = "If this is intended, quote a part of this warning in the option intended.";
-const isSlip = ({ level }: Warning): boolean => level === "slip" || level === "suspicion";
+const SHOWN_MAX = 10;
 
 export class RunWarnings {
   readonly raised: Map<string, Warning> = new Map();
@@ -26,13 +24,9 @@ export class RunWarnings {
   refute(key: string): void {
     this.refuted.add(key);
   }
-  /** None of the warnings so far will fail a test, unless another run raises it too. */
-  demoteToNotices(): void {
-    for (const [text, one] of this.raised) this.raised.set(text, { ...one, level: "notice" });
-  }
   /** For the report of a failure. */
   get notes(): string[] {
-    return [...this.raised.values()].filter(({ level }) => level === "unsound").map(({ text }) => text);
+    return [...this.raised.values()].filter(({ basis }) => basis === "setup").map(({ text }) => text);
   }
 }
 
@@ -68,9 +62,10 @@ export class TestWarnings {
     const quotes = one.quotes === undefined ? [] : [one.quotes];
     const kept = this.#kept.get(key);
     kept?.quotes.push(...quotes);
-    const outranksNotice = kept?.first.level === "notice" && one.level !== "notice";
-    if ((kept !== undefined && !outranksNotice) || (lacksPlace && this.#silenced.has(key))) return;
-    const replay = stop && save && this.all.filter(isSlip).length < SLIPS_MAX ? [save(stop)] : [];
+    const outranksNote = kept?.first.fails === false && one.fails;
+    if ((kept !== undefined && !outranksNote) || (lacksPlace && this.#silenced.has(key))) return;
+    const replay =
+      stop && save && this.all.filter((other) => other.fails || !one.fails).length < SHOWN_MAX ? [save(stop)] : [];
     this.#kept.set(key, { first: one, replay, quotes: kept?.quotes ?? quotes });
   }
   get all(): Warning[] {
@@ -80,19 +75,14 @@ export class TestWarnings {
   }
 
   #withAdvice({ first, replay, quotes }: Kept): Warning {
-    return { ...first, text: [...this.#linesOf(first, quotes), ...replay].join("\n") };
-  }
-
-  #linesOf(first: Warning, quotes: readonly Quotes[]): string[] {
-    if (!isSlip(first)) return [first.text];
-    if (quotes.length === 0) return [`${first.text} ${DECLARE}`];
-    return [first.text, ...describeAnswers(quotes, this.#intended.entries)];
+    const answers = quotes.length === 0 ? [] : describeAnswers(quotes, this.#intended.entries);
+    return { ...first, text: [first.text, ...answers, ...replay].join("\n") };
   }
 }
 
 /** The warnings that are worth showing at once. */
 export function shortList(warnings: readonly Warning[]): Warning[] {
-  const hidden = new Set(warnings.filter(isSlip).slice(SLIPS_MAX));
-  const more = warning("more-warnings", { count: plural(hidden.size, "more warning") });
-  return [...warnings.filter((one) => !hidden.has(one)), ...(hidden.size > 0 ? [more] : [])];
+  if (warnings.length <= SHOWN_MAX) return [...warnings];
+  const count = plural(warnings.length - SHOWN_MAX, "more warning");
+  return [...warnings.slice(0, SHOWN_MAX), warning("more-warnings", { count })];
 }

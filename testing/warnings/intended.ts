@@ -1,8 +1,14 @@
 /** The option `intended`, which silences the warnings that its entries match. */
 import { warning } from "./warning.ts";
-import type { Warning, Wording } from "./warning.ts";
+import type { Warning } from "./warning.ts";
 
 type Pattern = string | RegExp;
+
+/** How the error of a test begins that a warning has failed. */
+export const TITLES = {
+  failure: "This test checks less than it says",
+  note: "A warning fails this test, because of failOnWarning",
+} as const;
 
 export class Intended {
   readonly entries: readonly Pattern[];
@@ -15,10 +21,7 @@ export class Intended {
 
   /** `except`: an entry that does not count. */
   silences(one: Warning, except?: Pattern): boolean {
-    const wordings = one.silencedWith === undefined ? [one] : [one, one.silencedWith];
-    const matches = this.entries.filter(
-      (entry) => entry !== except && wordings.some((wording) => isEntryFor(wording, entry)),
-    );
+    const matches = this.entries.filter((entry) => entry !== except && isEntryFor(one, entry));
     for (const entry of matches) this.#unused.delete(entry);
     return matches.length > 0;
   }
@@ -36,10 +39,15 @@ export class Intended {
   }
 }
 
-function isEntryFor({ id, text, message }: Wording, entry: Pattern): boolean {
-  // A quotation from the console may end with the id.
-  const quoted = typeof entry === "string" ? entry.replace(new RegExp(` ?\\[${id}]$`), "") : entry;
+function isEntryFor({ id, text, message }: Warning, entry: Pattern): boolean {
+  const quoted = typeof entry === "string" ? withoutAdditions(entry, id) : entry;
   return entry === id || [text, message].some((one) => matchFirstLine(quoted, one));
+}
+
+/** A quotation from the console or from an error may have a title, the number of runs and the id. */
+function withoutAdditions(entry: string, id: string): string {
+  const additions = new RegExp(`^(${Object.values(TITLES).join("|")}): |( \\(\\d+ runs?\\))?( ?\\[${id}])?$`, "g");
+  return entry.replace(additions, "") || entry;
 }
 
 /** The match must begin in the first line. The further lines of a failed assertion quote data, which may contain any text. */

@@ -25,6 +25,7 @@ import { describeError, isBug, isError, ProcessExit } from "../base/errors.ts";
 import { TEST } from "../process/simulated-process.ts";
 import type { RunView } from "../state/run-view.ts";
 import type { Checks } from "../findings/unchecked.ts";
+import { checkSession, LongerSession } from "../state/longer-session.ts";
 import type { RunPlan } from "../state/plan.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
@@ -147,7 +148,9 @@ export class Supervisor {
     actor.sessions.onOpened = (id, requested, granted) => {
       this.sessions.set(id, granted);
       this.longestSession = Math.max(this.longestSession ?? 0, granted);
-      runner.coverage.sessionOpened(requested, granted, runner.plan);
+      const misfit = checkSession(requested, granted, runner.plan);
+      if (misfit instanceof LongerSession) runner.fail("the session", misfit, VERDICT);
+      else runner.coverage.warnings.add(misfit);
       if (name !== TEST) runner.coverage.owners.sessions.add(granted);
     };
     if (this.#isRedeploying) this.downAfterStop = Infinity;

@@ -1,14 +1,13 @@
 /** The tables of the testing tools. */
-import { WARNINGS } from "../../../testing/warnings/table.ts";
+import { WARNINGS } from "../../../testing/warnings/warning.ts";
 import type { WarningId } from "../../../testing/warnings/warning.ts";
 import { MODES } from "../../../torture/modes.ts";
 import { exampleOf } from "../warning-examples.ts";
 import { code, table } from "./markdown.ts";
 
 export const TESTING_PARTS = {
-  ...Object.fromEntries(
-    Object.entries(WARNINGS).map(([level, rows]) => [level, () => warningTable(Object.keys(rows))]),
-  ),
+  failures: () => warningTable(true),
+  notes: () => warningTable(false),
   modes: () => {
     const ofLibrary = MODES.filter(({ whose }) => whose === "client").map(({ number }) => number);
     const rows = MODES.map(({ number, title, reported }) => [String(number), title, reported]);
@@ -19,9 +18,10 @@ export const TESTING_PARTS = {
   },
 };
 
-function warningTable(ids: readonly string[]): string {
+function warningTable(isOfFailures: boolean): string {
+  const rows = [...WARNINGS].filter(([, { fails }]) => fails === isOfFailures);
   return table(
     ["Id", "Example", "Remedy"],
-    ids.map((id) => [code(id), ...exampleOf(id as WarningId)]),
+    rows.map(([id, { basis }]) => [`${code(id)}${basis === "allRuns" ? " †" : ""}`, ...exampleOf(id as WarningId)]),
   );
 }

@@ -2,11 +2,10 @@ import { expect, test, vi } from "vitest";
 import { simulate } from "../../../testing/index.ts";
 import { TestWarnings } from "../../../testing/warnings/collect.ts";
 import { Intended } from "../../../testing/warnings/intended.ts";
-import { WARNINGS } from "../../../testing/warnings/table.ts";
-import { warning } from "../../../testing/warnings/warning.ts";
+import { warning, WARNINGS } from "../../../testing/warnings/warning.ts";
 import { messageOf, ONCE } from "../failure.ts";
 
-const ROWS = Object.values(WARNINGS).flatMap((rows) => Object.entries(rows));
+const ROWS = [...WARNINGS].map(([id, { templates }]) => [id, templates]);
 const ALL = ROWS.map(([id]) => warning(id, new Proxy({}, { get: () => "x" })));
 
 test("each warning has a message, a remedy, and an id that silences no other warning", () => {

@@ -1,0 +1,52 @@
+/** Finds out which of Apache's behaviours a failure needs, by repeating its run without them, and words the remedies. */
+import { APACHE_BEHAVIOURS } from "../backend/apache.ts";
+import type { Body, Outcome } from "../run/run.ts";
+import { runOnce } from "../run/run.ts";
+import type { RunPlan } from "../state/plan.ts";
+import { muted } from "./console-output.ts";
+import { isSameFailure } from "./shrink.ts";
+
+/** Servers without a behaviour send other messages, so a race may need other latencies there. */
+const LATENCY_SEEDS = 12;
+
+/** By the names in `APACHE_BEHAVIOURS`. */
+export const REMEDIES: Readonly<Record<string, string>> = {
+  "no lease":
+    'A server without a quorum keeps answering, although the session may have expired. Do not take "connected" for "holds the lock": use the recipes, and a fencing token.',
+  "stale sync":
+    "A replaced leader answers sync, and the next read misses acknowledged writes. Write first, in place of sync: a multi with a check will do.",
+  "false expiry":
+    "A replaced leader tells a new session that it has expired, although its ephemeral nodes remain. Expect nodes of your earlier session.",
+  "late write":
+    "An unanswered write takes effect after a sync and a read have missed it. Pass a version, or create a fixed name.",
+  "expiry after a stall":
+    "A leader that was paused expires the sessions of healthy clients. Handle an expiry, and choose a timeout above your servers' longest pause.",
+  "renewal only by pings":
+    "A session at a follower can expire although its writes are being committed. Do not count a whole timeout from a write.",
+  "inexact quota":
+    "Concurrent writes or a multi exceed a hard quota, or are refused although there is room. Do not use a quota as an exact counter.",
+};
+
+/** A paragraph for the report, or none if the failure occurs with Vivarium's guarantees too. `plan` must repeat `failed`. */
+export async function describeApacheNeeds(plan: RunPlan, body: Body, failed: Outcome): Promise<string[]> {
+  if (plan.target !== "apache") return [];
+  const failsWith = async (behaviours: readonly string[]): Promise<boolean> => {
+    for (let tried = 0; tried <= LATENCY_SEEDS; tried++) {
+      const latencies = tried === 0 ? plan.latencies : tried;
+      if (isSameFailure(await runOnce({ ...plan, behaviours, latencies }, body, muted()), failed)) return true;
+    }
+    return false;
+  };
+  if (await failsWith([])) return [];
+  let needed = Object.keys(APACHE_BEHAVIOURS);
+  for (const name of Object.keys(APACHE_BEHAVIOURS)) {
+    const others = needed.filter((other) => other !== name);
+    if (others.length > 0 && (await failsWith(others))) needed = others;
+  }
+  const lines = [
+    "This failure needs a behaviour of Apache's servers. With Vivarium's guarantees, the same faults did not cause it.",
+    ...needed.map((name) => `  ${name}: ${REMEDIES[name]}`),
+    `If your code runs only against Vivarium's servers, pass target: "vivarium".`,
+  ];
+  return [lines.join("\n")];
+}

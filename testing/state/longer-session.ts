@@ -1,0 +1,32 @@
+/** Decides whether a test has to begin again with a longer session. The servers' settings and the faults depend on it. */
+import type { Millis } from "../../core/actor.ts";
+import { DEFAULT_SESSION } from "../faults/faults.ts";
+import { warning } from "../warnings/warning.ts";
+import type { Warning } from "../warnings/warning.ts";
+import type { RunPlan } from "./plan.ts";
+
+/** The cost of a run grows with its session. */
+const GRANTED_MAX: Millis = 120_000;
+
+/** Ends a run that does not count. */
+export class LongerSession extends Error {
+  readonly sessionTimeout: Millis;
+
+  constructor(sessionTimeout: Millis) {
+    super(`the test begins again with a session of ${sessionTimeout} ms`);
+    this.sessionTimeout = sessionTimeout;
+  }
+}
+
+/** Undefined if the plan suits this session. `requested` is 0 if the code has named no timeout. */
+export function checkSession(requested: Millis, granted: Millis, plan: RunPlan): LongerSession | Warning | undefined {
+  const { config, sessionTimeout = DEFAULT_SESSION, faults, grantsSessions = false } = plan;
+  if (requested > granted && config?.maxSessionTimeout === undefined) {
+    const wanted = Math.min(requested, GRANTED_MAX);
+    if (grantsSessions && wanted > sessionTimeout) return new LongerSession(wanted);
+    return warning("session-shortened", { requested, granted });
+  }
+  const isGenerated = faults === undefined || typeof faults[0] === "string";
+  if (!isGenerated || granted < 2 * sessionTimeout) return undefined;
+  return grantsSessions ? new LongerSession(granted) : warning("session-outlasts-faults", { granted });
+}
