@@ -108,7 +108,6 @@ const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
     faultPeriod: "faultPeriod",
     report: "world.reportViolation(name, message)",
   },
-  "undecided-earlier-write": UNDECIDED,
   "writes-left-out": { writes: '"ann: create /claim"', more: undefined, needed: 200, runFor: undefined },
   "outdated-cut": {
     file: "two-jobs.json",

@@ -138,15 +138,18 @@ test("a PersistentNode recreates its znode when the ensemble has a quorum again"
   }));
 
 test("closing a PersistentNode deletes its znode, although its client began on a read-only server", () =>
-  simulate({ runs: 1, faults: [], faultPeriod: 10_000, config: { readOnlyModeEnabled: true } }, async (world) => {
-    world.partition([["server1", "test"], world.servers.filter((name) => name !== "server1")], 6000);
-    const own = new Sessions((carried) => world.connect({ readOnly: true, hosts: "server1:2181", ...carried }));
-    expect((await own.current()).state).toBe("connectedReadOnly");
-    const node = new PersistentNode(own, "/ann", "here");
-    await node.ready();
-    await node.close();
-    expect(world.tree("/ann").size).toBe(0);
-  }));
+  simulate(
+    { runs: 1, faults: [], faultPeriod: 10_000, target: "vivarium", config: { readOnlyModeEnabled: true } },
+    async (world) => {
+      world.partition([["server1", "test"], world.servers.filter((name) => name !== "server1")], 6000);
+      const own = new Sessions((carried) => world.connect({ readOnly: true, hosts: "server1:2181", ...carried }));
+      expect((await own.current()).state).toBe("connectedReadOnly");
+      const node = new PersistentNode(own, "/ann", "here");
+      await node.ready();
+      await node.close();
+      expect(world.tree("/ann").size).toBe(0);
+    },
+  ));
 
 test("a PersistentNode's error rejects its waiters if there is no error handler", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {

@@ -112,7 +112,7 @@ test("queue: take() ends when its signal aborts, even while there is no connecti
 
 test("queue: take() ends when its signal aborts, even while there is no quorum", () => {
   const config = { readOnlyModeEnabled: true, maxSessionTimeout: 20_000 };
-  return simulate({ runs: 1, faults: [], faultPeriod: 10_000, config }, async (world) => {
+  return simulate({ runs: 1, faults: [], faultPeriod: 10_000, target: "vivarium", config }, async (world) => {
     const zk = await world.connect({ readOnly: true, hosts: "server1:2181", sessionTimeout: 20_000 });
     const used = new Queue(zk, "/queue");
     for (const element of ["a", "b", "c"]) await used.offer(element);

@@ -144,20 +144,25 @@ test("sometimes() passes if its condition holds in at least one run", async () =
   expect((await simulate({ ...ONCE, runs: 3 }, body)).sometimes).toEqual({ "second seed": 1 });
 });
 
-test("checks that never ran get a warning, and fail a test in strict mode", async () => {
+test("checks that never ran fail a test, and are named without strict", async () => {
   const body = (world: World) => {
     exclusive(world, "lock");
     noOrphans(world, "/lokcs");
     converges(world, "cache", "/cahce", () => new Map());
     linearizable(world, "register", register);
   };
-  expect((await simulate(ONCE, body)).unexercised).toEqual(["lock", "no orphans below /lokcs", "cache", "register"]);
+  expect((await simulate({ ...ONCE, strict: false }, body)).unexercised).toEqual([
+    "lock",
+    "no orphans below /lokcs",
+    "cache",
+    "register",
+  ]);
   expect(console.warn).toHaveBeenCalledTimes(4);
-  expect(await messageOf(simulate({ ...ONCE, strict: true }, body))).toContain("never exercised");
+  expect(await messageOf(simulate(ONCE, body))).toContain("never exercised");
 });
 
 test("API mistakes that would silently disable a check are reported", async () => {
-  expect((await run(() => process.exit(0), { daemon: true })).warnings.join()).toContain("exited with code 0");
+  expect(await messageOf(run(() => process.exit(0), { daemon: true }))).toContain("exited with code 0");
   await expect(run(() => {}, { deamon: true } as never)).rejects.toThrow('no option "deamon". Did you mean "daemon"?');
   expect(await messageOf(simulate(ONCE, (world) => world.pause("server1", undefined as never)))).toContain(
     "needs lasts",
@@ -165,18 +170,16 @@ test("API mistakes that would silently disable a check are reported", async () =
   await expect(simulate(ONCE, (world) => world.watches("an"))).rejects.toThrow("there is no an");
 });
 
-test("a session timeout that the server caps gets a warning; the option sessionTimeout lifts the cap", async () => {
+test("a session that the option sessionTimeout shortens gets a note, which a report shows too", async () => {
   const granted = new Set<number>();
   const main = async ({ connect }: Environment) =>
     granted.add((await connect({ sessionTimeout: 8000 })).sessionTimeout);
-  expect((await run(main)).warnings.join()).toContain("maxSessionTimeout");
-  expect(await messageOf(run((its) => main(its).then(() => assert.fail())))).toContain("maxSessionTimeout");
-  const { expiries } = await simulate(
-    { runs: 5, faults: ["pause"], servers: 1, sessionTimeout: 8000, strict: true },
-    (world) => {
-      world.process("ann", main, { daemon: true, restartAfter: 100 });
-    },
-  );
+  const capped = (main) => simulate({ ...ONCE, sessionTimeout: 2000 }, (world) => void world.process("ann", main));
+  expect((await capped(main)).warnings.join()).toContain("maxSessionTimeout");
+  expect(await messageOf(capped((its) => main(its).then(() => assert.fail())))).toContain("maxSessionTimeout");
+  const { expiries } = await simulate({ runs: 5, faults: ["pause"], servers: 1 }, (world) => {
+    world.process("ann", main, { daemon: true, restartAfter: 100 });
+  });
   expect([...granted]).toEqual([2000, 8000]);
   expect(expiries).toBeGreaterThan(0);
 });

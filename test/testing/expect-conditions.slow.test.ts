@@ -90,11 +90,13 @@ test("a condition that calls expect and then returns a missing node fails", asyn
 });
 
 test("never: a condition without a return is named, and one that finds no node is not", async () => {
-  const { unexercised } = await run((world) => {
+  const failing = run((world) => {
     never(world, "forgotten", () => {
       world.tree().has("/jobs");
     });
     never(world, "missing", () => world.tree().get("/missing"));
   }, "a");
-  expect(unexercised).toEqual(["forgotten"]);
+  const { message } = await failureOf(failing);
+  expect(message).toContain('The condition of "forgotten" has no return');
+  expect(message).not.toContain("missing");
 });

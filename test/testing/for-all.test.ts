@@ -154,6 +154,8 @@ test("arbitraries: the body gets the generated objects themselves, also in a rep
 
 test("a warning names a process whose false is not passed on, and the single value of an exhaustive test", async () => {
   vi.spyOn(console, "warn").mockImplementation(() => {});
-  const { warnings } = await forAll({ exhaustive: true }, fc.nat(), (world) => world.process("ann", () => false));
+  const { warnings } = await forAll({ exhaustive: true, strict: false }, fc.nat(), (world) =>
+    world.process("ann", () => false),
+  );
   expect(warnings.join()).toMatch(/ann returned false, which fails nothing.*values of one seed/);
 });

@@ -118,7 +118,9 @@ test("regressions: a new failure with the same seed does not overwrite a file in
 
 test("known: a match must begin in the first line, so the data in an assertion hides nothing", async () => {
   const run = (known: string | RegExp) =>
-    simulate({ ...ONCE, known: [known] }, (world) => world.reportViolation("p", "differs\nNONODE"));
+    simulate({ ...ONCE, known: [known], intended: ["all-known"] }, (world) =>
+      world.reportViolation("p", "differs\nNONODE"),
+    );
   expect(await messageOf(run("NONODE"))).toMatch(/^p: differs/);
   for (const known of ["differs\nNONODE", /differs$/, /^p.*NONODE/s])
     expect((await run(known)).known).toEqual({ [String(known)]: 1 });
@@ -131,13 +133,15 @@ test("known: a warning says if the finding ends a run without faults", async () 
   expect(warnings.join()).toContain("The known finding p: x ends a run without any fault");
 });
 
-test("replay: a fault that no longer strikes gives a warning, which fails a strict test", async () => {
+test("replay: a fault that no longer strikes fails the test, and is printed without strict", async () => {
   vi.spyOn(console, "log").mockReturnValue();
   vi.stubEnv("VIVARIUM_REPLAY", file);
   expect((await simulate(SEARCH, queue("persistent"))).warnings).toEqual([]);
-  expect((await simulate(SEARCH, queue("persistent", "/task"))).warnings.join()).toContain("did not strike");
+  expect((await simulate({ ...SEARCH, strict: false }, queue("persistent", "/task"))).warnings.join()).toContain(
+    "did not strike",
+  );
   expect(console.warn).toHaveBeenCalledWith(expect.stringContaining("did not strike"));
-  await expect(simulate({ ...SEARCH, strict: true }, queue("persistent", "/task"))).rejects.toThrow("did not strike");
+  await expect(simulate(SEARCH, queue("persistent", "/task"))).rejects.toThrow("did not strike");
 });
 
 test("saved run: a fault that did not strike in the failure is saved as optional", async () => {

@@ -324,7 +324,7 @@ test("the timeline of a long run includes the write whose reply was lost", async
 });
 
 test("world.arm(): a fault can be triggered by a logged line, or by entering a critical section", async () => {
-  await simulate({ runs: 1, faults: [] }, async (world) => {
+  await simulate({ runs: 1, faults: [], intended: ["never-exercised"] }, async (world) => {
     const lock = exclusive(world, "the lock");
     world.arm({ process: "ann", nth: 2, logs: "begins" }, { kind: "pause", host: "ann", lasts: 500 });
     world.arm({ process: "ann", nth: 1, logs: "enters" }, { kind: "pause", host: "ann", lasts: 1000 });

@@ -105,7 +105,7 @@ test("a simulated TypeScript service keeps path aliases, decorators, and vitest'
       expect(charge).toHaveBeenCalledTimes(2);
     });
     test("a mock that cannot apply is named", async () => {
-      expect((await start("./service/legacy.cjs")).warnings.join()).toMatch(/mocks .*billing.ts, but .*legacy.cjs gets the real/);
+      await expect(start("./service/legacy.cjs")).rejects.toThrow(/mocks .*billing.ts, but .*legacy.cjs gets the real/);
     });`,
   );
   const output = node(

@@ -21,9 +21,9 @@ export interface ProcessOptions {
   /**
    * Restarts the process so many milliseconds after an error or a non-zero exit, which otherwise fail the test. Its
    * session is left to expire. A failed assertion or a programming error fails the test regardless. Any other error
-   * that no fault explains gives a warning.
+   * that no fault explains gives a note.
    *
-   * The replay command in that warning fails at the error, and prints a full report.
+   * The replay command in that note fails at the error, and prints a full report.
    *
    * These fail the test regardless:
    *

@@ -28,7 +28,7 @@ interface Handshake {
 /** Other latencies may move an unchanged call by this much. */
 const DRIFT: Millis = 20;
 
-/** The observers that raise the notice in a run of the file. Most files need none. */
+/** The observers that raise the note in a run of the file. Most files need none. */
 export function watchTimedCuts(file: string, saved: SavedRun): RunObserver[] {
   return lateWritesOf(saved).map((write) => new TimedCut(file, write));
 }

@@ -17,6 +17,7 @@ export class Sessions {
   /** The timeout that a client on sockets asks for because the code under test chose none. */
   defaultTimeout: Millis | undefined;
   /** `requested` is 0 where the test chose none. */
+  onRequested: (requested: Millis) => void = () => {};
   onOpened: (id: SessionId, requested: Millis, granted: Millis) => void = () => {};
   readonly #resumeOptions: Map<SessionId, Pick<ClientOptions, "session" | "sessionTimeout">> = new Map();
 
@@ -41,6 +42,7 @@ export class Sessions {
     const requested =
       reader.failed || this.withDefaultTimeout.has(client) || timeOut === this.defaultTimeout ? 0 : timeOut;
     this.#handshakes.set(conn, { frames: new FrameBuffer(BYTES_MAX), requested });
+    this.onRequested(requested);
   }
 
   received(conn: ConnId, bytes: Uint8Array): void {

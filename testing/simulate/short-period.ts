@@ -1,4 +1,4 @@
-/** Words the notice for a test whose `faultPeriod` is too short for an expiry. */
+/** Words the note for a test whose `faultPeriod` is too short for an expiry. */
 import { tickTimeOf } from "../backend/server-settings.ts";
 import { CLIENT_FAULTS } from "../faults/faults.ts";
 import type { Owners } from "../state/expiry-room.ts";

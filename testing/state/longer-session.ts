@@ -18,14 +18,19 @@ export class LongerSession extends Error {
   }
 }
 
-/** Undefined if the plan suits this session. `requested` is 0 if the code has named no timeout. */
+/** Call it when a client asks for a session, so that no code works with a shortened one. */
+export function checkRequest(requested: Millis, plan: RunPlan): LongerSession | undefined {
+  const { config, sessionTimeout = DEFAULT_SESSION, grantsSessions = false } = plan;
+  const wanted = Math.min(requested, GRANTED_MAX);
+  const isLonger = grantsSessions && config?.maxSessionTimeout === undefined && wanted > sessionTimeout;
+  return isLonger ? new LongerSession(wanted) : undefined;
+}
+
+/** Undefined if the plan suits this session. The test's own server settings may grant a longer one. */
 export function checkSession(requested: Millis, granted: Millis, plan: RunPlan): LongerSession | Warning | undefined {
   const { config, sessionTimeout = DEFAULT_SESSION, faults, grantsSessions = false } = plan;
-  if (requested > granted && config?.maxSessionTimeout === undefined) {
-    const wanted = Math.min(requested, GRANTED_MAX);
-    if (grantsSessions && wanted > sessionTimeout) return new LongerSession(wanted);
+  if (requested > granted && config?.maxSessionTimeout === undefined)
     return warning("session-shortened", { requested, granted });
-  }
   const isGenerated = faults === undefined || typeof faults[0] === "string";
   if (!isGenerated || granted < 2 * sessionTimeout) return undefined;
   return grantsSessions ? new LongerSession(granted) : warning("session-outlasts-faults", { granted });

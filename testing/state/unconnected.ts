@@ -47,12 +47,12 @@ export class Contacts {
    */
   get warning(): (Warning & { readonly hasTried: boolean }) | undefined {
     const has = (sign: Sign): boolean => this.#signs.has(sign);
-    const isForZooKeeper =
-      has("client") || has("host") || [...this.#dialed].some((address) => address.endsWith(":2181"));
+    const hasClient = has("client") || [...this.#dialed].some((address) => address.endsWith(":2181"));
+    const isForZooKeeper = hasClient || has("host");
     const hasFailed = this.#unknownNames.size + this.#dialed.size > 0;
     if (!has("process") || has("session") || (has("peers") && !isForZooKeeper && !hasFailed)) return undefined;
     const list = (names: Set<string>): string => [...names].slice(0, LISTED_MAX).join(", ");
-    const hasTried = hasFailed && !has("server") && isForZooKeeper;
+    const hasTried = hasFailed && !has("server") && hasClient;
     const [host] = this.#unknownNames;
     if (host !== undefined) return { ...warning("unknown-host", { hosts: list(this.#unknownNames), host }), hasTried };
     const tried = `They tried ${list(this.#dialed)}${has("server") ? "" : "; the servers are at world.connectString"}`;

@@ -4,12 +4,6 @@ import type { Warning } from "./warning.ts";
 
 type Pattern = string | RegExp;
 
-/** How the error of a test begins that a warning has failed. */
-export const TITLES = {
-  failure: "This test checks less than it says",
-  note: "A warning fails this test, because of failOnWarning",
-} as const;
-
 export class Intended {
   readonly entries: readonly Pattern[];
   readonly #unused: Set<Pattern>;
@@ -40,14 +34,10 @@ export class Intended {
 }
 
 function isEntryFor({ id, text, message }: Warning, entry: Pattern): boolean {
-  const quoted = typeof entry === "string" ? withoutAdditions(entry, id) : entry;
+  // A quotation from the console or from an error may have words around the message, or end with the id.
+  if (typeof entry === "string" && entry.includes(message.split("\n", 1)[0]!)) return true;
+  const quoted = typeof entry === "string" ? entry.replace(new RegExp(` ?\\[${id}]$`), "") : entry;
   return entry === id || [text, message].some((one) => matchFirstLine(quoted, one));
-}
-
-/** A quotation from the console or from an error may have a title, the number of runs and the id. */
-function withoutAdditions(entry: string, id: string): string {
-  const additions = new RegExp(`^(${Object.values(TITLES).join("|")}): |( \\(\\d+ runs?\\))?( ?\\[${id}])?$`, "g");
-  return entry.replace(additions, "") || entry;
 }
 
 /** The match must begin in the first line. The further lines of a failed assertion quote data, which may contain any text. */

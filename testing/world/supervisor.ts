@@ -25,7 +25,8 @@ import { describeError, isBug, isError, ProcessExit } from "../base/errors.ts";
 import { TEST } from "../process/simulated-process.ts";
 import type { RunView } from "../state/run-view.ts";
 import type { Checks } from "../findings/unchecked.ts";
-import { checkSession, LongerSession } from "../state/longer-session.ts";
+import type { Warning } from "../warnings/warning.ts";
+import { checkRequest, checkSession, LongerSession } from "../state/longer-session.ts";
 import type { RunPlan } from "../state/plan.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
@@ -145,12 +146,11 @@ export class Supervisor {
       const argv = typeof main === "string" ? [main, ...(options.args ?? [])] : [script, ...(options.args ?? args)];
       actor.variables = variablesOf({ HOSTNAME: name, ...options.env }, [node!, ...argv]);
     }
+    actor.sessions.onRequested = (requested) => this.#noteMisfit(checkRequest(requested, runner.plan));
     actor.sessions.onOpened = (id, requested, granted) => {
       this.sessions.set(id, granted);
       this.longestSession = Math.max(this.longestSession ?? 0, granted);
-      const misfit = checkSession(requested, granted, runner.plan);
-      if (misfit instanceof LongerSession) runner.fail("the session", misfit, VERDICT);
-      else runner.coverage.warnings.add(misfit);
+      this.#noteMisfit(checkSession(requested, granted, runner.plan));
       if (name !== TEST) runner.coverage.owners.sessions.add(granted);
     };
     if (this.#isRedeploying) this.downAfterStop = Infinity;
@@ -159,6 +159,11 @@ export class Supervisor {
     this.#startedAt = runner.now;
     return (this.process.actor = actor);
   };
+
+  #noteMisfit(misfit: LongerSession | Warning | undefined): void {
+    if (misfit instanceof LongerSession) this.#runner.fail("the session", misfit, VERDICT);
+    else this.#runner.coverage.warnings.add(misfit);
+  }
 
   async #run(actor: ProcessActor, environment: Environment): Promise<void> {
     try {

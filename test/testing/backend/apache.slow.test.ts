@@ -96,8 +96,8 @@ async function isSeen(name, run) {
 }
 
 test.each(Object.keys(APACHE_BEHAVIOURS))("%s", async (name) => {
-  expect(await isSeen(name, (body) => simulate({ ...ONCE, runs: 1, target: "apache" }, body))).toBe(true);
-  expect(await isSeen(name, (body) => simulate({ ...ONCE, runs: 1 }, body))).toBe(false);
+  expect(await isSeen(name, (body) => simulate({ ...ONCE, runs: 1 }, body))).toBe(true);
+  expect(await isSeen(name, (body) => simulate({ ...ONCE, runs: 1, target: "vivarium" }, body))).toBe(false);
 });
 
 test.each(["stale sync", "false expiry", "inexact quota"])("a saved run of format 6 still has the %s", async (name) => {

@@ -125,7 +125,7 @@ test("known matches an always whose function finds nothing", async () => {
     always(world, "has a leader", () => leader());
     world.process("ann", visit);
   };
-  const { known } = await simulate({ ...ONCE, known: ["has a leader"] }, body);
+  const { known } = await simulate({ ...ONCE, known: ["has a leader"], intended: ["all-known"] }, body);
   expect(known).toEqual({ "has a leader": 1 });
   await expect(simulate({ ...ONCE, known: ["another"] }, body)).rejects.toThrow("checked nothing");
 });

@@ -137,7 +137,7 @@ test.each([
   ["generated again", fc.func(fc.nat()), (value) => value()],
 ])("the saved run of a warning has its generated faults, and values that are %s", async (_, arbitrary, numberOf) => {
   const run = () =>
-    forAll({ runs: 12 }, arbitrary, (world, value) => {
+    forAll({ runs: 12, faults: ["lost-reply"] }, arbitrary, (world, value) => {
       const main = async ({ connect, run }) => {
         const zk = await connect();
         const submit = () => zk.create(`/job${run}-`, null, { mode: "persistent_sequential" });

@@ -10,9 +10,8 @@ const leaveTimer = () => setTimeout(() => {}, 60_000);
 
 test.each([
   ["still had a timer", leaveTimer],
-  ["never exercised", (world) => noOrphans(world, "/lokcs")],
   ["returned false", (world) => world.process("bob", () => false)],
-])('the warning "%s" fails a test with failOnWarning, unless it is intended', async (text, slip) => {
+])('the note "%s" fails a test with failOnWarning, unless it is intended', async (text, slip) => {
   const body = withVisit(slip);
   expect(await messageOf(simulate({ ...ONCE, failOnWarning: true }, body))).toMatch(
     new RegExp(`^A warning fails this test, because of failOnWarning: .*${text}`),
@@ -22,6 +21,11 @@ test.each([
   expect(await warningsOf(body, { intended: [text] })).toEqual([]);
   expect(console.warn).not.toHaveBeenCalled();
   expect((await simulate({ ...ONCE, failOnWarning: false }, body)).warnings).toHaveLength(1);
+});
+
+test("failOnWarning overrides strict: false", async () => {
+  const body = withVisit((world) => noOrphans(world, "/lokcs"));
+  expect(await messageOf(simulate({ ...ONCE, strict: false, failOnWarning: true }, body))).toContain("never exercised");
 });
 
 test("a finding fails a shard too", async () => {
@@ -42,9 +46,10 @@ test("a wrong value of the variable is refused", async () => {
   await expect(simulate(ONCE, () => {})).rejects.toThrow("VIVARIUM_FAIL_ON_WARNING is yes: expected 1");
 });
 
-test("a plain connect passes strict, and a timeout that the servers do not grant does not", async () => {
+test("a plain connect gets no note, and a timeout that the servers do not grant does", async () => {
   const body = (options?) => (world) =>
     world.process("ann", () => visit({ connect: () => connect(world.connectString, options) }), { restartAfter: 100 });
-  expect((await simulate({ runs: 12, strict: true }, body())).warnings).toEqual([]);
-  expect(await messageOf(warningsOf(body({ sessionTimeout: 30_000 })))).toContain("asked for a session timeout");
+  expect((await simulate({ runs: 12 }, body())).warnings).toEqual([]);
+  const shortened = await warningsOf(body({ sessionTimeout: 30_000 }), { sessionTimeout: 2000 });
+  expect(shortened).toEqual([expect.stringContaining("asked for a session timeout")]);
 });

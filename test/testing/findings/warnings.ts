@@ -3,9 +3,9 @@ import { onTestFinished } from "vitest";
 import { simulate } from "../../../testing/index.ts";
 import type { SimulateOptions, Summary, World } from "../../../testing/index.ts";
 
-/** The warnings of a strict test, which must pass. The runs that they save stay until the test ends. */
+/** The failures and notes of a test without a violation. The runs that they save stay until the test ends. */
 export async function warningsOf(body: (world: World) => unknown, options: SimulateOptions<undefined> = {}) {
-  return keepingFiles(await simulate({ runs: 1, faults: [], strict: true, ...options }, body));
+  return keepingFiles(await simulate({ runs: 1, faults: [], strict: false, ...options }, body));
 }
 
 export function keepingFiles({ warnings }: Summary) {

@@ -139,7 +139,8 @@ test.each([
   ["hidden", hiding],
   ["dropped", dropping],
 ])("the replay of a warning about a %s error", async (mark, main) => {
-  const run = () => simulate(ONCE, (world) => void world.process("ann", main, { restartAfter: 100 }));
+  const run = () =>
+    simulate({ ...ONCE, strict: false }, (world) => void world.process("ann", main, { restartAfter: 100 }));
   await run();
   const file = /VIVARIUM_REPLAY=(\S+)/.exec(vi.mocked(console.warn).mock.calls.join("\n"))![1]!;
   onTestFinished(() => [file, file.replace(/\.json$/, "-replay.html")].forEach((one) => rmSync(one, { force: true })));

@@ -52,7 +52,8 @@ test("a process's console output is in the timeline, and is not printed again by
   );
   expect(message).toMatch(/Found in run 1, with seed 1; 1 more run shrank \d+ scheduled faults? to 0\./);
   expect(message).toMatch(/ann: prints starting now\.\n.*ann: prints by descriptor/);
-  expect([starts, printed.length]).toEqual([3, 1]);
+  // It is found, shrunk, recorded, and tried with Vivarium's guarantees.
+  expect([starts, printed.length]).toEqual([4, 1]);
 });
 
 /** Ann ignores that her registration is refused, among many other requests. */
@@ -77,8 +78,8 @@ test("a timeline numbers its causes, keeps a refused request, and heals once", a
   expect(message.match(/All faults healed/g)).toHaveLength(1);
 });
 
-test("known matches the error that the condition of eventually throws, and strict fails if no run is left", async () => {
+test("known matches the error that the condition of eventually throws, and the test fails if no run is left", async () => {
   const options = { ...ONCE, known: ["ann is missing"] };
-  expect((await simulate(options, unregistered)).known).toEqual({ "ann is missing": 1 });
-  expect((await failureOf(simulate({ ...options, strict: true }, unregistered))).message).toContain("Every run ended");
+  expect((await simulate({ ...options, strict: false }, unregistered)).known).toEqual({ "ann is missing": 1 });
+  expect((await failureOf(simulate(options, unregistered))).message).toContain("Every run ended");
 });

@@ -33,41 +33,39 @@ const BOTH = [
   ["forgotten in a test", "test"],
 ];
 
-test.each(["forks", ...fullOnly("threads")])(
-  "vitest with %s: a simulation that outlasts its test gets a warning",
-  (pool) => {
-    write(
-      "endings.test.mjs",
-      `import { beforeAll as before, test } from "vitest";
+test.each(["forks", ...fullOnly("threads")])("vitest with %s: a simulation that outlasts its test fails it", (pool) => {
+  write(
+    "endings.test.mjs",
+    `import { beforeAll as before, test } from "vitest";
     import { simulate } from "vivarium/testing";
     ${CONCURRENT} ${ENDINGS}
     void endless("forgotten in a suite");`,
-    );
-    expect(warnedOf(node(`${VITEST} --pool ${pool} endings.test.mjs`))).toEqual(BOTH);
-  },
-);
+  );
+  expect(warnedOf(node(`${VITEST} --pool ${pool} endings.test.mjs`, 1))).toEqual(BOTH);
+});
 
-test("jest: a simulation that outlasts its test gets a warning, and so does an expect that checks nothing", () => {
+test("jest: a simulation that outlasts its test fails it, and so does an expect that checks nothing", () => {
   write(
     "jest.test.cjs",
     `const { always, simulate } = require("vivarium/testing");
     const before = beforeAll;
     test("expect", async () => {
-      const warningsOf = async (body) => (await short("expect", body)).warnings.join();
+      const warningsOf = (body) => short("expect", body).then(({ warnings }) => warnings.join(), (error) => "fails: " + error.message);
       const imported = require("@jest/globals").expect;
-      expect(await warningsOf((world) => always(world, "p", () => imported(1)))).toContain("has no matcher");
-      expect(await warningsOf(() => void expect(0).toBeTruthy)).toMatch(/jest.test.cjs:7:\\d+ does not call/);
-      expect(await warningsOf(() => void expect(new Promise(() => {})).resolves.toBe(1))).toContain("not awaited");
+      expect(await warningsOf((world) => always(world, "p", () => imported(1)))).toMatch(/^fails: .*has no matcher/);
+      expect(await warningsOf(() => void expect(0).toBeTruthy)).toMatch(/^fails: .*jest.test.cjs:7:\\d+ does not call/);
+      expect(await warningsOf(() => void expect(new Promise(() => {})).resolves.toBe(1))).toMatch(/^fails: .*not awaited/);
       expect(await warningsOf(() => expect(Promise.resolve(1)).resolves.not.toBe(2))).not.toContain("expect");
       await expect(short("false", (world) => (expect(Promise.resolve(1)).resolves.toBe(2), world.sleep(9)))).rejects.toThrow("test fails");
     });
     ${CONCURRENT} ${ENDINGS}
     void endless("forgotten in a suite");`,
   );
-  expect(warnedOf(node(`${JEST} --forceExit jest.test.cjs`))).toEqual(BOTH);
+  const output = node(`${JEST} --forceExit --verbose jest.test.cjs`, 1);
+  expect(warnedOf(output)).toEqual(BOTH);
 });
 
-test("node:test: a simulation that outlasts its test gets a warning, and t.waitFor waits in virtual time", () => {
+test("node:test: a simulation that outlasts its test fails it, and t.waitFor waits in virtual time", () => {
   write(
     "node.test.mjs",
     `import assert from "node:assert";
@@ -78,10 +76,27 @@ test("node:test: a simulation that outlasts its test gets a warning, and t.waitF
     // Node 20 has no t.waitFor.
     test("t.waitFor passes", (t) => t.waitFor && short("t", (world) => t.waitFor(() => assert(world.now > 20000), { timeout: 25000 })));
     test("t.waitFor fails", (t) => t.waitFor && failsWith(({ run }) => t.waitFor(() => run > 1 || JSON.parse("")), /timed out/));
-    ${ENDINGS}
-    void endless("forgotten in a suite");`,
+    ${ENDINGS}`,
   );
-  expect(warnedOf(node("--test-force-exit node.test.mjs"))).toEqual(BOTH);
+  expect(warnedOf(node("--test-force-exit node.test.mjs", 1))).toEqual([["forgotten in a test", "test"]]);
+});
+
+const OUTSIDE = `${HELPERS} void endless("forgotten in a suite"); test("passes", () => {});`;
+const IMPORTS = `import { simulate } from "vivarium/testing"; import { test } from`;
+
+test.each([
+  ["vitest", "outside.test.mjs", `${IMPORTS} "vitest";`, VITEST],
+  ["node:test", "outside.mjs", `${IMPORTS} "node:test";`, "--test-force-exit"],
+  // A worker's exit code does not count.
+  [
+    "jest",
+    "outside.test.cjs",
+    `const { simulate } = require("vivarium/testing");`,
+    `${JEST} --config {"workerIdleMemoryLimit":"1GB"}`,
+  ],
+])("%s: a simulation outside a test that outlasts its file fails the run", (_, file, imports, command) => {
+  write(file, `${imports} ${OUTSIDE}`);
+  expect(node(`${command} ${file}`, 1)).toContain("[not-awaited]");
 });
 
 test("vitest: a file's first vi.waitFor repeats exactly, and a condition may use expect outside a test", () => {
@@ -91,7 +106,7 @@ test("vitest: a file's first vi.waitFor repeats exactly, and a condition may use
     import { always, simulate } from "vivarium/testing";
     const check = () => void expect(1).toBe(1);
     beforeAll(() => simulate({ runs: 1, faults: [] }, (world) => always(world, "p", () => { check(); })), 60000);
-    test("waits", () => simulate({ runs: 10, servers: 1, strict: true }, (world) => {
+    test("waits", () => simulate({ runs: 10, servers: 1 }, (world) => {
       world.process("ann", async ({ connect }) => {
         const zk = await connect();
         await vi.waitFor(check);

@@ -5,7 +5,7 @@ import { always, eventually, simulate } from "../../../testing/index.ts";
 import { failAndReplay, messageOf, muteConsole, ONCE } from "../failure.ts";
 
 muteConsole("warn");
-const OPTIONS = { ...ONCE, servers: 1, strict: true };
+const OPTIONS = { ...ONCE, servers: 1 };
 
 /** Runs `main` at the first start of a process that restarts, so that an operational error would pass. */
 function inProcess(main: (environment: Environment) => unknown, daemon = false) {
@@ -93,18 +93,16 @@ describe.each<[string, () => unknown, string]>([
   ["lacks the parentheses", () => expect(0).toBeTruthy, "does not call its matcher toBeTruthy"],
 ])("an expect without a matcher that %s", (_, check, text) => {
   test("is reported in a condition", async () => {
-    const { warnings } = await inBody((world) => eventually(world, "p", check as () => void));
-    expect(warnings).toEqual([expect.stringContaining(text)]);
+    await expect(inBody((world) => eventually(world, "p", check as () => void))).rejects.toThrow(text);
   });
   test("is reported in a process, with its place", async () => {
-    const { warnings } = await inProcess(check);
-    expect(warnings).toEqual([expect.stringMatching(`of ann at .*vitest.test.ts:\\d+:\\d+ ${text}`)]);
+    expect(await messageOf(inProcess(check))).toMatch(new RegExp(`of ann at .*vitest.test.ts:\\d+:\\d+ ${text}`));
   });
 });
 
 test("always names its property for an expect without a matcher", async () => {
-  const { warnings } = await inBody((world) => always(world, "p", () => void expect(world.now > 0)));
-  expect(warnings).toEqual([expect.stringContaining('in the condition of "p" has no matcher')]);
+  const run = inBody((world) => always(world, "p", () => void expect(world.now > 0)));
+  await expect(run).rejects.toThrow('in the condition of "p" has no matcher');
 });
 
 test("complete assertions raise no warning", async ({ expect: local }) => {

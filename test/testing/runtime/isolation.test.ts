@@ -15,7 +15,7 @@ const folder = directoryForFile("vivarium-isolation-");
 muteConsole("warn");
 
 const warningsOf = async (body: (world: World) => unknown, runs = 1) =>
-  (await simulate({ ...ONCE, servers: 1, runs }, body)).warnings.join("\n");
+  (await simulate({ ...ONCE, servers: 1, runs, strict: false }, body)).warnings.join("\n");
 const ann = (main: Main) => (world: World) => void world.process("ann", main);
 
 test("a process's directory is empty in each run, survives restarts, and is removed afterwards", async () => {
@@ -162,7 +162,7 @@ test("state that leaks from one run to the next is detected when the first seed 
     if (!isInitialized) await (await connect()).create("/schema");
     isInitialized = true;
   };
-  const { warnings } = await simulate({ runs: 10, faults: ["drift"], servers: 1 }, ann(main));
+  const { warnings } = await simulate({ runs: 10, faults: ["drift"], servers: 1, intended: ["no-fault"] }, ann(main));
   expect(warnings.join()).toContain("Seed 1 behaved differently when repeated");
 });
 

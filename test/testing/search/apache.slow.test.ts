@@ -1,24 +1,27 @@
-/** With `target: "apache"`, the default search finds the bugs that only Apache's servers expose. */
+/** The default search finds the bugs that only Apache's servers expose. */
 import fs from "node:fs";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { forAll } from "../../../testing/fast-check.ts";
 import { simulate } from "../../../testing/index.ts";
 import { sample, sized } from "../../support/size.ts";
-import { failAndReplay, failureOf, messageOf, muteConsole } from "../failure.ts";
+import { failAndReplay, failureOf, messageOf, muteConsole, savedFailureOf } from "../failure.ts";
 import { checksWithNodeClient, stopsOnDisconnect, syncsAndChecks } from "./apache-programs.ts";
 
 const PROGRAMS = [
   ["one at a time: the lock", stopsOnDisconnect],
   ["each job is created once", syncsAndChecks],
 ];
-const APACHE = { target: "apache", shrinkFor: 0 };
+const APACHE = { shrinkFor: 0 };
 
-test.each(PROGRAMS)("the search violates %s within 100 runs, and only with the option", async (property, body) => {
-  for (const seed of sample([1, 101, 1001, 2001, 3001]))
-    await expect(simulate({ ...APACHE, seed }, body)).rejects.toMatchObject({ violation: { property } });
-  await simulate({ runs: sized(20, 100) }, body);
-});
+test.each(PROGRAMS)(
+  "the search violates %s within 100 runs, but not with Vivarium's guarantees",
+  async (property, body) => {
+    for (const seed of sample([1, 101, 1001, 2001, 3001]))
+      await expect(simulate({ ...APACHE, seed }, body)).rejects.toMatchObject({ violation: { property } });
+    await simulate({ target: "vivarium", runs: sized(20, 100) }, body);
+  },
+);
 
 muteConsole("log");
 
@@ -39,10 +42,21 @@ test.each(WITH_SESSIONS)("$body.name fails with a session of $sessionTimeout ms"
   }
 });
 
-test("the run of a late write replays exactly, and its report names the target", async () => {
+test("the run of a late write replays exactly, and its report names that behaviour alone", async () => {
   const { message } = await failAndReplay(() => simulate(APACHE, syncsAndChecks));
-  expect(message).toContain('The run had target: "apache"');
-  expect(await messageOf(simulate({ runs: 1, faults: [] }, () => false))).not.toContain("The run had");
+  expect(message).toMatch(
+    /needs a behaviour of Apache's servers.*\n {2}late write: .*\nIf your code runs only against/,
+  );
+  expect(await messageOf(simulate({ runs: 1, faults: [] }, () => false))).not.toContain("Apache");
+});
+
+test("a saved run without a target has Vivarium's guarantees", async () => {
+  const { file } = await savedFailureOf(simulate(APACHE, stopsOnDisconnect));
+  const regression = () => simulate({ runs: 1, faults: [], regressions: [file] }, stopsOnDisconnect);
+  await expect(regression()).rejects.toThrow(/\n {2}no lease: /);
+  const { target: _, ...saved } = JSON.parse(fs.readFileSync(file, "utf8"));
+  fs.writeFileSync(file, JSON.stringify(saved));
+  expect((await regression()).faults).toBe(saved.faults.length);
 });
 
 test("an exhaustive search finds a late write", async () => {
@@ -62,7 +76,7 @@ test("an exhaustive search finds a late write", async () => {
 
 test("a saved run records the target, and replays with it", async () => {
   const { file, violation } = await simulate(APACHE, stopsOnDisconnect).catch((error) => error);
-  expect(JSON.parse(fs.readFileSync(file, "utf8"))).toMatchObject({ version: 8, target: "apache" });
+  expect(JSON.parse(fs.readFileSync(file, "utf8"))).toMatchObject({ version: 9, target: "apache" });
   const again = simulate({ runs: 1, faults: [], regressions: [file] }, stopsOnDisconnect);
   await expect(again).rejects.toMatchObject({ violation: { at: violation.at } });
 });
@@ -79,13 +93,15 @@ test.each([500, 1500])("the search finds a late write behind a backoff of %i ms"
   );
 });
 
-test("forAll takes the option", async () => {
+test("forAll has the same default", async () => {
   await expect(forAll(APACHE, fc.nat(), syncsAndChecks)).rejects.toThrow("each job is created once");
 });
 
-test("another target is refused, and so is a fault of Apache without the option", async () => {
+test("another target is refused, and so is a fault of Apache with Vivarium's guarantees", async () => {
   await expect(simulate({ target: "Apache" }, syncsAndChecks)).rejects.toThrow(/target.*apache/);
-  await expect(simulate({ faults: ["late-write"] }, syncsAndChecks)).rejects.toThrow('needs target: "apache"');
+  await expect(simulate({ target: "vivarium", faults: ["late-write"] }, syncsAndChecks)).rejects.toThrow(
+    'needs target: "apache"',
+  );
   await expect(simulate({ ...APACHE, servers: 2, faults: ["late-write"] }, syncsAndChecks)).rejects.toThrow(
     "3 servers",
   );

@@ -55,8 +55,8 @@ test.each([
   ["exits", exits],
   ["throws", () => Promise.reject(new Error("no ZooKeeper"))],
   ["times out in vi.waitFor", () => vi.waitFor(() => assert.fail())],
-])("a process that %s gets a warning that fails no test", async (_, giveUp) => {
-  const { warnings } = await simulate(OPTIONS, registering(giveUp, { daemon: true }));
+])("a process that %s gets a note", async (_, giveUp) => {
+  const { warnings } = await simulate({ ...OPTIONS, failOnWarning: false }, registering(giveUp, { daemon: true }));
   expect(warnings).toEqual([expect.stringMatching(/^ann gave up in an outage of ZooKeeper.*may be a bug/)]);
 });
 

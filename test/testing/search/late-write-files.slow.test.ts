@@ -1,4 +1,4 @@
-/** A saved late write follows the program's call. A file of 0.10.0 has a fixed time, and gets a notice when that is outdated. */
+/** A saved late write follows the program's call. A file of 0.10.0 has a fixed time, and gets a note when that is outdated. */
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -12,25 +12,24 @@ const sessionTimeout = 10_000;
 const OPTIONS = { name: "one job", sessionTimeout, target: "apache" };
 const OLD_FILE = path.join(import.meta.dirname, "../../compat/fixtures/0.10.0/saved-late-write.json");
 const program = (options) => submitsOnce({ sessionTimeout, syncs: true, ...options });
-const regression = (file, options) =>
-  simulate({ ...OPTIONS, ...ONCE, failOnWarning: true, regressions: [file] }, program(options));
+const regression = (file, options) => simulate({ ...OPTIONS, ...ONCE, regressions: [file] }, program(options));
 
 test("a saved late write still fails when the program starts later, and passes with the fix", async () => {
   const { file } = await savedFailureOf(simulate(OPTIONS, program()));
   const saved = JSON.parse(fs.readFileSync(file, "utf8"));
-  expect(saved.version).toBe(8);
+  expect(saved.version).toBe(9);
   expect(saved.faults.map(({ when }) => when)).toContainEqual(expect.objectContaining({ after: 1100 }));
   for (const startsAfter of [0, 900, 1500, 4000])
     await expect(regression(file, { startsAfter })).rejects.toThrow(/^two jobs/);
   expect((await regression(file, { startsAfter: 900, mode: "persistent" })).warnings).toEqual([]);
 });
 
-test("a file of 0.10.0 still fails its program, and passes the fix without a notice", async () => {
+test("a file of 0.10.0 still fails its program, and passes the fix without a note", async () => {
   await expect(regression(OLD_FILE)).rejects.toThrow(/^two jobs/);
   expect((await regression(OLD_FILE, { mode: "persistent" })).warnings).toEqual([]);
 });
 
-test.each([100, 900])("that file gets a notice %i ms later, whose edit finds the bug again", async (startsAfter) => {
+test.each([100, 900])("that file gets a note %i ms later, whose edit finds the bug again", async (startsAfter) => {
   const { warnings } = await regression(OLD_FILE, { startsAfter });
   expect(warnings).toEqual([expect.stringContaining("may no longer test its late write")]);
   const [, timed, trigger] = /replace (\{.*?\}) with (\{.*\})\.$/.exec(warnings[0]);
@@ -44,7 +43,7 @@ test.each([100, 900])("that file gets a notice %i ms later, whose edit finds the
 test("if the cut comes before the call and keeps another fault from striking, the error has that advice", () =>
   expect(regression(OLD_FILE, { startsAfter: 4000 })).rejects.toThrow(/did not strike[^]*replace \{"at":1000\} with/));
 
-test("a replay of that file has the notice too", async () => {
+test("a replay of that file has the note too", async () => {
   vi.stubEnv("VIVARIUM_REPLAY", OLD_FILE);
   const { warnings } = await simulate(OPTIONS, program({ startsAfter: 900 }));
   expect(warnings).toEqual([expect.stringContaining("may no longer test its late write")]);

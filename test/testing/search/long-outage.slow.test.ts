@@ -83,7 +83,7 @@ test.each([
 
 test("after a reply, a lost session is excused, and an error that has one as its cause is undecided", async () => {
   const direct = afterReply(throws(lost()));
-  expect(await warningsOf(direct, { failOnWarning: true })).toEqual([expect.stringMatching(/^app gave up/)]);
+  expect(await warningsOf(direct)).toEqual([expect.stringMatching(/^app gave up/)]);
   const wrapped = afterReply(throws(new Error("no order", { cause: lost() })));
   expect(await warningsOf(wrapped)).toEqual([expect.stringMatching(/^Undecided: Error: no order/)]);
 });

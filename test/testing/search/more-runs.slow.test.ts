@@ -23,7 +23,7 @@ const writer =
 const savedRunOf = async (run: Promise<unknown>): Promise<string> => (await savedFailureOf(run)).file!;
 
 test.each([false, true])("runFor: the search stops, and says how far it got (exhaustive: %s)", async (exhaustive) => {
-  const { runs, warnings } = await simulate({ runFor: 1, servers: 1, exhaustive }, (world) => {
+  const { runs, warnings } = await simulate({ runFor: 1, servers: 1, exhaustive, strict: false }, (world) => {
     // Uses up the time on any machine.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
     sometimes(world, "rare", false);
@@ -34,8 +34,8 @@ test.each([false, true])("runFor: the search stops, and says how far it got (exh
   expect(console.log).toHaveBeenCalledWith(expect.stringMatching(/1 run with \d+ faults? in [\d.]+ s/));
 });
 
-test("runFor: strict fails if the time ends before any fault", async () => {
-  const run = simulate({ runFor: 1, servers: 1, exhaustive: true, strict: true }, (world) => {
+test("runFor: a test fails if the time ends before any fault", async () => {
+  const run = simulate({ runFor: 1, servers: 1, exhaustive: true }, (world) => {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
     writer(Infinity)(world);
   });
@@ -77,13 +77,16 @@ test("nearRegressions: faults by hand stay as they are, and the seed varies", as
 test.each([false, true])(
   "runFor: no warning advises a change that would not help (exhaustive: %s)",
   async (exhaustive) => {
-    const { warnings } = await simulate({ runFor: 1, servers: 1, exhaustive, known: ["rare"] }, (world) => {
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
-      world.arm({ process: "ann", nth: 1, logs: "recovers" }, { kind: "pause", host: "ann", lasts: 10 });
-      const main = async ({ connect }: Environment) =>
-        (await connect()).exists("/", { signal: AbortSignal.timeout(20_000) });
-      world.process("ann", main, { restartAfter: 100 });
-    });
+    const { warnings } = await simulate(
+      { runFor: 1, servers: 1, exhaustive, known: ["rare"], strict: false },
+      (world) => {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+        world.arm({ process: "ann", nth: 1, logs: "recovers" }, { kind: "pause", host: "ann", lasts: 10 });
+        const main = async ({ connect }: Environment) =>
+          (await connect()).exists("/", { signal: AbortSignal.timeout(20_000) });
+        world.process("ann", main, { restartAfter: 100 });
+      },
+    );
     expect(warnings.length).toBeGreaterThan(1);
     expect(warnings.filter((text) => !text.includes("runFor"))).toEqual([]);
     expect(warnings.join()).not.toMatch(/needs runs|more runs|Await all work|Correct its trigger/);

@@ -136,18 +136,17 @@ test.each<[string, (its: Environment) => unknown, object]>([
         .connect(80, "api")
         .on("error", () => {})
         .write("config"),
-    { faults: [] },
+    // Without generated faults, it may be a test of sockets.
+    { faults: [], failOnWarning: true },
   ],
   ["an unknown host, without faults", ({ connect }) => connect({ hosts: "zk.prod" }), { faults: [] }],
-])("no session: a process that waits for %s fails strict, also in a shard", async (_, main, options) => {
+])("no session: a process that waits for %s fails, also in a shard", async (_, main, options) => {
   vi.stubEnv("VIVARIUM_SHARD", "1/2");
   const run = simulate({ ...QUICK, runs: 2, ...options }, (world) => {
     world.process("api", () => net.createServer().listen(80), DAEMON);
     world.process("ann", main, DAEMON);
   });
-  expect(await messageOf(run)).toMatch(
-    /^A warning fails this test, because of strict: No process got a ZooKeeper session/,
-  );
+  expect(await messageOf(run)).toMatch(/^[^:]+: No process got a ZooKeeper session/);
 });
 
 test("restartAfter: an error without a fault is named once, and one after a fault is not", async () => {

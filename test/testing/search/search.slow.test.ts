@@ -88,7 +88,7 @@ test("the search catches a SIGTERM handler that releases its lock before its wor
 test("after an injected SIGTERM a process is restarted, however it exits, and killed if it does not exit", async () => {
   const handlers = { exits: () => process.exit(3), ignores: () => {} };
   const stopped = new Set<string>();
-  await simulate({ runs: 10, faults: ["stop", "crash"] }, (world) => {
+  await simulate({ runs: 10, faults: ["stop", "crash"], intended: ["no-session"] }, (world) => {
     const up = new Set<string>();
     for (const [name, handler] of Object.entries(handlers)) {
       const main = () => {
@@ -105,7 +105,9 @@ test("after an injected SIGTERM a process is restarted, however it exits, and ki
 
 test("if the option faults allows stop but not crash, no process gets SIGTERM", async () => {
   const main = ({ run, sleep }: Environment) => (assert.equal(run, 1), sleep(2000));
-  const { faultsByKind } = await simulate({ runs: 10, faults: ["stop"] }, (world) => world.process("ann", main));
+  const { faultsByKind } = await simulate({ runs: 10, faults: ["stop"], intended: ["no-session"] }, (world) =>
+    world.process("ann", main),
+  );
   expect(Object.keys(faultsByKind)).toEqual(["stop"]);
 });
 
@@ -169,7 +171,7 @@ test("an exhaustive search tries every fault at every injection point, file call
   expect(await messageOf(simulate({ ...DEFAULTS, exhaustive: true }, (world) => saver(world, false)))).toContain(
     "the total is lost",
   );
-  const { runs, faultPoints } = await simulate({ exhaustive: true, strict: true }, (world) => saver(world, true));
+  const { runs, faultPoints } = await simulate({ exhaustive: true, target: "vivarium" }, (world) => saver(world, true));
   // One run has no faults, two have a long outage, and as many runs again strike the retries of lost requests.
   expect(faultPoints).toEqual({ seen: (runs - 3) / 2, tried: (runs - 3) / 2, untried: [] });
 });
@@ -191,11 +193,13 @@ test("a short-lived process gets every fault at every injection point, including
 
 test("the option runs limits an exhaustive search, which then reports the untried faults", async () => {
   vi.spyOn(console, "warn").mockReturnValue();
-  const { runs, faultPoints, warnings } = await simulate({ exhaustive: true, runs: 4 }, (world) => saver(world, true));
+  const { runs, faultPoints, warnings } = await simulate({ exhaustive: true, runs: 4, strict: false }, (world) =>
+    saver(world, true),
+  );
   expect([runs, faultPoints.tried]).toEqual([4, 3]);
   expect(faultPoints.untried).toContain('crash at "ann: rename total"');
   expect(warnings).toEqual([
-    `The exhaustive search stopped after 4 runs. It needs runs: 28, and more if those runs reach recovery code.`,
+    `The exhaustive search stopped after 4 runs. It needs runs: 32, and more if those runs reach recovery code.`,
   ]);
   await expect(simulate({ exhaustive: true, faults: [] }, () => {})).rejects.toThrow("exhaustive generates the faults");
 });
@@ -203,7 +207,7 @@ test("the option runs limits an exhaustive search, which then reports the untrie
 test("simulate() runs the body exactly `runs` times, and only the last run repeats a seed", async () => {
   const seedsOf = async (options: object) => {
     const seeds: number[] = [];
-    const { runs } = await simulate({ servers: 1, ...options }, ({ seed }) => void seeds.push(seed));
+    const { runs } = await simulate({ servers: 1, strict: false, ...options }, ({ seed }) => void seeds.push(seed));
     expect(seeds).toHaveLength(runs);
     return seeds.join();
   };

@@ -12,7 +12,7 @@ const service = (warmUp, register) => registersOnce({ sessionTimeout, warmUp, re
 const periodIn = (text) => Number(/faultPeriod: (\d+)/.exec(text)[1]);
 
 async function noticesOf(options, body) {
-  const { warnings } = await simulate({ ...OPTIONS, runs: 10, ...options }, body);
+  const { warnings } = await simulate({ ...OPTIONS, runs: 10, strict: false, ...options }, body);
   return warnings.filter((text) => text.includes("expire"));
 }
 

@@ -25,6 +25,7 @@ export const programOf = (body) => `function program({ always, never, eventually
 const always = (condition) => `always(world, "p", ${condition})`;
 const never = (condition) => `never(world, "p", ${condition})`;
 const eventually = (condition) => `eventually(world, "p", ${condition}, 100)`;
+const failsFor = (warning) => `^fails for a warning: .*${warning}`;
 const work = (code) => `work = async (zk) => { ${code}; }`;
 
 /** A condition that asserts and then finds no node. Its spelling decides between a failure and the warning. */
@@ -67,8 +68,8 @@ export const PROGRAMS = [
   [always(`() => { if (jobs().length < 2) return true; }`), "fails"],
   [always(`() => { jobs(); }`), "fails"],
   [always(`() => world.tree().get("/jobs")`), "fails"],
-  [always(`() => jobs()`), "which counts as true"],
-  [always(`() => { expect(jobs().length > 5); }`), "has no matcher"],
+  [always(`() => jobs()`), failsFor("which counts as true")],
+  [always(`() => { expect(jobs().length > 5); }`), failsFor("has no matcher")],
   [never(`() => world.tree().get("/bad")`), "passes"],
   [never(`() => world.tree().get("/jobs")`), "fails"],
   [never(`() => { jobs().includes(1); }`), NO_RETURN],
@@ -88,12 +89,12 @@ export const PROGRAMS = [
   [eventually(`() => checkCount(3)`), "fails"],
   [eventually(`() => world.sleep(1)`), "fails"],
   [`let calls = 0; ${eventually(`() => { expect.soft(++calls).toBeGreaterThan(1); }`)}`, "passes"],
-  [eventually(`() => { expect(jobs().length > 5); }`), "has no matcher"],
-  [`checkedTree()`, "none of them ran after"],
-  [work(`expect(0).toBeTruthy`), "does not call its matcher"],
+  [eventually(`() => { expect(jobs().length > 5); }`), failsFor("has no matcher")],
+  [`checkedTree()`, failsFor("none of them ran after")],
+  [work(`expect(0).toBeTruthy`), failsFor("does not call its matcher")],
   [work(`expect(0).toBe(await lose(zk))`), "passes"],
-  [work(`try { await checkCount(3); } finally { await lose(zk); }`), DROPPED],
-  [work(`try { assert.equal(1, 2); } catch {}`), DROPPED],
+  [work(`try { await checkCount(3); } finally { await lose(zk); }`), failsFor(DROPPED)],
+  [work(`try { assert.equal(1, 2); } catch {}`), failsFor(DROPPED)],
   [work(`await expect(lose(zk)).resolves.toBe("/lost")`), "passes"],
   [work(`await lose(zk).catch(() => { throw new Error("the lock was lost"); })`), "passes"],
   [work(`await lose(zk).catch(() => { throw new Error("timed out"); })`), "passes"],

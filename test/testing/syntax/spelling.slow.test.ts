@@ -24,9 +24,7 @@ async function outcomesOf(source: string, runs = 1): Promise<string[]> {
   const filename = path.join(directory, "program.js");
   writeFileSync(filename, source);
   const program = compileFunction(`${source}\nreturn program;`, [], { filename })();
-  const run = kit.simulate({ ...ONCE, runs, servers: 1, strict: true }, (world) =>
-    program({ ...kit, expect, assert, vi }, world),
-  );
+  const run = kit.simulate({ ...ONCE, runs, servers: 1 }, (world) => program({ ...kit, expect, assert, vi }, world));
   return run.then(keepingFiles, async () => {
     const { property, what } = (await failureOf(run)).violation;
     if (property === "no warnings") return [`fails for a warning: ${what}`];

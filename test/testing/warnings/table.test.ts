@@ -40,12 +40,12 @@ test("the console and the error of failOnWarning show the id that intended takes
   const { warnings } = await run({});
   expect(warn.mock.calls).toEqual([[expect.stringContaining(`${warnings[0]} [returned-false]`)]]);
   warn.mockRestore();
-  expect(await messageOf(run({ failOnWarning: true }))).toMatch(/\[returned-false]$/);
+  expect(await messageOf(run({ failOnWarning: true }))).toMatch(/\[returned-false]$/m);
   expect((await run({ failOnWarning: true, intended: ["returned-false"] })).warnings).toEqual([]);
 });
 
-test("a notice does not hide a later warning with the same cause that can fail the test", () => {
+test("a note does not hide a later failure with the same cause", () => {
   const warnings = new TestWarnings(new Intended());
-  for (const id of ["gave-up", "gave-up-at-timeout", "gave-up"]) warnings.add(warning(id, {}, "ann gave up"));
-  expect(warnings.all.map(({ id }) => id)).toEqual(["gave-up-at-timeout"]);
+  for (const id of ["unfinished-work", "unfinished-main", "unfinished-work"]) warnings.add(warning(id, {}, "ann"));
+  expect(warnings.all.map(({ id }) => id)).toEqual(["unfinished-main"]);
 });
