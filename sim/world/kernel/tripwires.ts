@@ -17,15 +17,22 @@ type Callable = (...args: unknown[]) => unknown;
 type OnUse = (name: string, instead: string) => void;
 
 export const USE_NOW = "use cx.now";
+const USE_WALL = "use cx.wall";
+export const USE_DEADLINE = "report deadline()";
 export const USE_SEED = "derive random numbers from the seed that boot receives";
 
 const FUNCTIONS: readonly (readonly [owner: string, name: string, instead: string])[] = [
-  ["", "setTimeout", "report deadline()"],
-  ["", "setInterval", "report deadline()"],
-  ["", "setImmediate", "report deadline()"],
+  ["", "setTimeout", USE_DEADLINE],
+  ["", "setInterval", USE_DEADLINE],
+  ["", "setImmediate", USE_DEADLINE],
   ["", "queueMicrotask", "finish within the event, or report deadline()"],
-  ["", "requestAnimationFrame", "report deadline()"],
+  ["", "requestAnimationFrame", USE_DEADLINE],
+  ["AbortSignal", "timeout", USE_DEADLINE],
+  ["Atomics", "waitAsync", USE_DEADLINE],
   ["performance", "now", USE_NOW],
+  ...["instant", "zonedDateTimeISO", "plainDateTimeISO", "plainDateISO", "plainTimeISO"].map(
+    (name) => ["Temporal.Now", name, USE_WALL] as const,
+  ),
   ["Math", "random", USE_SEED],
   ["crypto", "getRandomValues", USE_SEED],
   ["crypto", "randomUUID", USE_SEED],
@@ -125,7 +132,8 @@ function hasContext(): boolean {
   return running !== "boot" && running !== "deadline()";
 }
 
-function trip(name: string, instead: string): void {
+/** Throws if a handler is running, and warns in the other code of an actor. */
+export function trip(name: string, instead: string): void {
   if (running === "") return;
   if (!hasContext()) return warnOfUse(name, instead);
   const error = new TripwireError(`${running} of ${runningOn} used ${name}: ${instead} instead (no ambient authority)`);
@@ -137,7 +145,8 @@ function install(onUse: OnUse = trip): void {
   invariant(restore.length === 0, "traps are laid once");
   const world = globalThis as unknown as Properties;
   for (const [ownerName, name, instead] of FUNCTIONS) {
-    const owner = (ownerName === "" ? world : world[ownerName]) as Properties | undefined;
+    let owner: Properties | undefined = world;
+    for (const key of ownerName === "" ? [] : ownerName.split(".")) owner = owner?.[key] as Properties | undefined;
     const original = owner?.[name];
     if (owner === undefined || typeof original !== "function") continue;
     const full = ownerName === "" ? name : `${ownerName}.${name}`;
@@ -158,11 +167,11 @@ function install(onUse: OnUse = trip): void {
 function dateTrap(Real: DateConstructor, onUse: OnUse): DateConstructor {
   return new Proxy(Real, {
     construct(target, args: unknown[], newTarget) {
-      if (args.length === 0) onUse("new Date()", "use cx.wall");
+      if (args.length === 0) onUse("new Date()", USE_WALL);
       return Reflect.construct(target, args, newTarget) as object;
     },
     apply(target, self, args: unknown[]) {
-      onUse("Date()", "use cx.wall");
+      onUse("Date()", USE_WALL);
       return Reflect.apply(target, self, args) as string;
     },
     get(target, property, receiver) {

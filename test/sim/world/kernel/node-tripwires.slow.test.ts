@@ -1,5 +1,7 @@
 /** In processes of their own, because the traps stay, and named imports of Node's modules differ under vitest. */
 import { spawnSync } from "node:child_process";
+import crypto from "node:crypto";
+import util from "node:util";
 import { expect, test } from "vitest";
 import { ROOT } from "../../../support/project.ts";
 
@@ -39,6 +41,42 @@ test.each([
     ),
   );
   expect(output).toContain("derive random numbers from the seed that boot receives");
+});
+
+test.each([
+  ["alone", ""],
+  ["with the testing kit", 'import "vivarium/testing/register";'],
+])("Node's timers, locks and channels throw in a handler, and its other randomness warns: %s", (_, imports) => {
+  const program = `${imports}
+    import crypto from "node:crypto";
+    import os from "node:os";
+    import { setImmediate } from "node:timers";
+    import { scheduler, setTimeout } from "node:timers/promises";
+    import util from "node:util";
+    const noop = () => {};
+    const channel = new BroadcastChannel("news");
+    channel.unref();
+    const uses = [
+      () => setImmediate(noop), () => setTimeout(1), () => scheduler.wait(1), () => channel.postMessage(1),
+      util.debounce?.(noop, 1).unref(), util.throttle?.(noop, 1, 1),
+      globalThis.navigator?.locks && (() => navigator.locks.request("a", noop)),
+      os.uptime, () => crypto.generateKeySync("aes", { length: 128 }), crypto.randomUUIDv7 && (() => crypto.randomUUIDv7()),
+    ];
+    for (const use of uses.filter(Boolean)) {
+      try { run(() => void use()); } catch (error) { console.log(String(error)); }
+    }`;
+  const uses = [...outputOf(program).matchAll(/(\w+): onStarted of a used (?:a )?([\w.]+)/g)];
+  const namesIn = (kind) => uses.filter((match) => match[1] === kind).map((match) => match[2]);
+  expect(namesIn("TripwireError")).toEqual([
+    ..."setImmediate setTimeout scheduler.wait BroadcastChannel".split(" "),
+    ...(util.debounce ? ["util.debounce", "util.throttle"] : []),
+    ...(globalThis.navigator?.locks ? ["navigator.locks"] : []),
+  ]);
+  expect(namesIn("VivariumWarning")).toEqual([
+    "os.uptime",
+    "generateKeySync",
+    ...(crypto.randomUUIDv7 ? ["randomUUIDv7"] : []),
+  ]);
 });
 
 test("outside an actor they do not warn", () => {

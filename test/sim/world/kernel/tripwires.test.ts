@@ -18,6 +18,8 @@ test.each([
   ["setInterval", () => setInterval(() => {}, 1)],
   ["setImmediate", () => setImmediate(() => {})],
   ["queueMicrotask", () => queueMicrotask(() => {})],
+  ["AbortSignal.timeout", () => AbortSignal.timeout(1)],
+  ["Atomics.waitAsync", () => Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 1)],
   ["performance.now", () => performance.now()],
 ] as [string, () => unknown][])("calling the real %s in a simulated server fails the run by name", (name, culprit) => {
   const run = (): void => runOnce(() => void culprit());
