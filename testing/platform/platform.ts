@@ -28,7 +28,7 @@ export function callers(limit: number): string[] {
 
 /** The package's `dist`, or the checkout while its own tests run from source. */
 const OWN_FOLDER = fileURLToPath(new URL("../..", import.meta.url));
-const OWN_FILE = /^(core|net|sim|recipes|testing)[/\\]/;
+const OWN_FILE = /^(core|net|sim|real|recipes|testing)[/\\]/;
 /** A second copy of the client and the recipes. */
 const CLIENT_PACKAGE = /[/\\]node_modules[/\\]vivarium-client[/\\]/;
 const NOT_USERS = /^(node:|null:|undefined:)|node_modules.(@?vite|vitest|@?jest)/;

@@ -6,14 +6,17 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import path from "node:path";
 import { refuse } from "./escapes.ts";
+import { optionalBuiltin } from "./patch.ts";
 import { RealModule, realProcess } from "../platform/platform.ts";
 import { running } from "./process-actor.ts";
 import { outOfSimulation } from "../platform/context.ts";
 
 /** Functions of libc, libuv and ZooKeeper's C library that open a connection. */
 const CONNECTS = /^(connect|uv_tcp_connect|zookeeper_init\w*)$/;
+/** It can call any function of any library. */
+const FFI = "node:ffi";
 /** Known by name, for the platforms whose binaries are not read. */
-const KNOWN = ["zookeeper"];
+const KNOWN = ["zookeeper", FFI];
 const ELF_64_LITTLE_ENDIAN = "7f454c460201";
 const SECTION_BYTES = 64;
 const SYMBOL_BYTES = 24;
@@ -29,6 +32,7 @@ const inspected = new WeakSet<Addon>();
 export function installAddonGuard(): void {
   for (const [file, addon] of Object.entries(RealModule.createRequire(import.meta.url).cache))
     if (file.endsWith(".node") && addon !== undefined) guard(addon, file);
+  guard({ exports: optionalBuiltin(FFI) }, FFI);
   const dlopen = realProcess.dlopen.bind(realProcess);
   realProcess.dlopen = (addon, file, ...flags) => {
     dlopen(addon, file, ...flags);

@@ -9,16 +9,19 @@ import tls from "node:tls";
 import { installNodeTripwires } from "../../sim/world/kernel/node-tripwires.ts";
 import { delayOf, randomOf, uuidOf } from "./globals.ts";
 import type { AnyFunction, Simulated } from "./patch.ts";
-import { patch, put } from "./patch.ts";
+import { patch, put, wrapIfPresent } from "./patch.ts";
 import { running } from "./process-actor.ts";
 import { LOOPBACK } from "./addresses.ts";
 import { installAddonGuard } from "./addons.ts";
+import { installBlobs } from "./blobs.ts";
 import { installEscapes } from "./escapes.ts";
 import { installFetch } from "./fetch.ts";
 import { installHttp } from "./http.ts";
 import { installHttp2 } from "./http2.ts";
 import { installClocks } from "./clocks.ts";
 import { installServer } from "./server.ts";
+import { installSessionStorage } from "./session-storage.ts";
+import { installWebLocks } from "./web-locks.ts";
 import { installThreadPool } from "./thread-pool.ts";
 import { installDns } from "./dns.ts";
 import { exportBuiltins, installProcess } from "./process.ts";
@@ -46,13 +49,18 @@ export function installBuiltins(): void {
   installClocks();
   installFetch();
   installThreadPool();
+  installBlobs();
   installDns();
+  installWebLocks();
+  installSessionStorage();
   for (const name of ["setTimeout", "setInterval", "setImmediate", "clearTimeout", "clearInterval", "clearImmediate"]) {
     put(timers, name, (globalThis as unknown as Record<string, unknown>)[name]);
   }
   installTimersPromises();
   patch(crypto, "randomUUID", (process) => uuidOf(process));
-  patch(crypto, "randomBytes", randomBytes as Simulated<AnyFunction>);
+  wrapIfPresent(crypto, "randomUUIDv7", timeOrderedUuid);
+  for (const name of ["randomBytes", "pseudoRandomBytes", "prng", "rng"])
+    wrapIfPresent(crypto, name, (process, _real, args) => randomBytes(process, ...(args as [number])));
   patch(crypto, "randomFillSync", randomFillSync as Simulated<AnyFunction>);
   patch(crypto, "randomFill", randomFill as Simulated<AnyFunction>);
   patch(crypto, "randomInt", randomInt as Simulated<AnyFunction>);
@@ -125,6 +133,12 @@ function installTimersPromises(): void {
   patch(timersPromises, "setInterval", ticks);
   patch(scheduler, "wait", (process, delay, options) => sleep(process, delayOf(delay), undefined, options));
   patch(scheduler, "yield", (process) => sleep(process, 0));
+}
+
+/** RFC 9562, version 7: 48 bits of the wall clock, and then random bits. */
+function timeOrderedUuid(process: ProcessActor): string {
+  const time = Math.floor(process.readClock("wall")).toString(16).padStart(12, "0");
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${uuidOf(process).slice(15)}`;
 }
 
 function randomBytes(process: ProcessActor, size: number, callback?: (error: null, bytes: Buffer) => void): unknown {

@@ -23,6 +23,7 @@ const RECORDS = {
   resolvePtr: "Ptr",
   resolveSoa: "Soa",
   resolveSrv: "Srv",
+  resolveTlsa: "Tlsa",
   resolveTxt: "Txt",
   reverse: "HostByAddr",
 } as const;
@@ -35,7 +36,9 @@ export function installDns(): void {
   });
   // The promise form resolves with `{ address, family }`, as Node's does.
   put(dns.lookup, promisify.custom, (...args: Parameters<typeof dns.promises.lookup>) => dns.promises.lookup(...args));
-  const queries = Object.entries(RECORDS).map(([name, type]) => [name as keyof typeof RECORDS, query(type)] as const);
+  const queries = Object.entries(RECORDS)
+    .filter(([name]) => name in dns)
+    .map(([name, type]) => [name as "resolve4", query(type)] as const);
   for (const [name, dnsFunction] of [["resolve", resolve] as const, ...queries]) {
     for (const owner of [dns, dns.Resolver.prototype]) patch(owner, name, dnsFunction as Simulated<AnyFunction>);
     for (const owner of [dns.promises, dns.promises.Resolver.prototype]) patch(owner, name, promised(dnsFunction));

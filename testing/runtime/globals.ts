@@ -1,6 +1,8 @@
 /** Patches `Date`, timers, `performance.now`, `Math.random` and `crypto`, for code in simulated processes only. */
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
+import vm from "node:vm";
+import { trip, USE_DEADLINE } from "../../sim/world/kernel/tripwires.ts";
 import { isInLoadedFile } from "./modules/loaded-files.ts";
 import { Origin, userLine } from "./origin.ts";
 import { wrap } from "./patch.ts";
@@ -97,6 +99,13 @@ function startTimer(
   return timer;
 }
 
+/** The kit's timers also replace those of `node:timers`, and with them the simulator's traps for actors. */
+function timersOwner(name: string): ProcessActor | undefined {
+  const process = running();
+  if (process === undefined) trip(name, USE_DEADLINE);
+  return process;
+}
+
 function clearTimer(timer: unknown, real: AnyFunction): void {
   if (timer instanceof SimulatedTimer) return timer.close();
   const id = Number(timer);
@@ -115,7 +124,7 @@ export function installGlobals(): void {
   const { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval, clearImmediate } = globalThis;
 
   const timeout = (callback: Callback, delay?: unknown, ...args: unknown[]): unknown => {
-    const process = running();
+    const process = timersOwner("setTimeout");
     if (process === undefined) return setTimeout(callback, delay as number, ...args);
     const millis = delayOf(delay);
     const timer = startTimer(process, callback, millis, args);
@@ -125,12 +134,12 @@ export function installGlobals(): void {
     return timer;
   };
   const interval = (callback: Callback, delay?: unknown, ...args: unknown[]): unknown => {
-    const process = running();
+    const process = timersOwner("setInterval");
     if (process === undefined) return setInterval(callback, delay as number, ...args);
     return startTimer(process, callback, delayOf(delay), args, delayOf(delay));
   };
   const immediate = (callback: Callback, ...args: unknown[]): unknown => {
-    const process = running();
+    const process = timersOwner("setImmediate");
     return process === undefined ? setImmediate(callback, ...args) : startTimer(process, callback, 0, args);
   };
   // The forms that util.promisify returns; builtins.ts replaces these.
@@ -176,6 +185,7 @@ export function installGlobals(): void {
   installRaces();
   installCrypto();
   installAbortSignal();
+  installContexts();
   // Lets recipes/base/instants.ts find the running simulated process without importing this package.
   replace(globalThis, Symbol.for("vivarium.process"), running);
 }
@@ -183,6 +193,23 @@ export function installGlobals(): void {
 /** After `vi.setSystemTime` vitest puts back the `Date` that was there before the test kit was. */
 export function keepDate(): void {
   if (Date === REAL_DATE) replace(globalThis, "Date", SIMULATED_DATE);
+}
+
+/** Each context of `node:vm` has a `Date` and a `Math` of its own. */
+function installContexts(): void {
+  const seen = new WeakSet<object>();
+  const isNative = (value: unknown, name: string): boolean =>
+    typeof value === "function" && String(value) === `function ${name}() { [native code] }`;
+  wrap(vm.Script.prototype, "runInContext", (_process, real, args) => {
+    const context = Object(args[0]) as vm.Context;
+    if (vm.isContext(context) && !seen.has(context)) {
+      seen.add(context);
+      const realm = vm.runInContext("this", context) as typeof globalThis;
+      if (isNative(realm.Date, "Date")) Reflect.defineProperty(realm, "Date", { value: simulatedDate(realm.Date) });
+      if (isNative(realm.Math?.random, "random")) Reflect.set(realm.Math, "random", Math.random);
+    }
+    return real(...args);
+  });
 }
 
 function installRaces(): void {

@@ -1,4 +1,5 @@
 /** Replaces functions of the platform for simulated processes only. */
+import { realProcess } from "../platform/platform.ts";
 import { running } from "./process-actor.ts";
 import type { ProcessActor } from "./process-actor.ts";
 
@@ -26,6 +27,17 @@ export function unsupportedNode(missing: string): Error {
 /** For a public function that only some versions of Node have. */
 export function wrapIfPresent<Self = unknown>(owner: object, name: string, simulated: Wrapper<Self>): void {
   if (typeof Reflect.get(owner, name) === "function") wrap(owner, name, simulated);
+}
+
+/** A module that only some versions of Node have. Loads it without the warning that it is experimental. */
+export function optionalBuiltin(name: string): object | undefined {
+  const emitWarning: unknown = Reflect.get(realProcess, "emitWarning");
+  put(realProcess, "emitWarning", () => {});
+  try {
+    return realProcess.getBuiltinModule(name);
+  } finally {
+    put(realProcess, "emitWarning", emitWarning);
+  }
 }
 
 /** As `patch`, with the original function bound to `self`. Throws if there is none. */

@@ -26,7 +26,7 @@ export function settingsOf(actor: ProcessActor): Map<PropertyKey, unknown> {
 }
 
 export function installProcessSettings(): void {
-  for (const name of ["execve", "_debugProcess", "_debugEnd"])
+  for (const name of ["execve", "addUncaughtExceptionCaptureCallback", "_debugProcess", "_debugEnd"])
     wrapIfPresent(process, name, (actor) => refuse(actor, `process.${name}`));
   inProcesses("loadEnvFile", (_actor, _real, [file = ".env"]) => {
     for (const [key, value] of Object.entries(util.parseEnv(readFileSync(file as string, "utf8"))))

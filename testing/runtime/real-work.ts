@@ -21,6 +21,8 @@ const KINDS: Readonly<Record<string, string>> = {
   RANDOMBYTESREQUEST: "real randomness",
 };
 const TIMERS = ["Timeout", "Immediate"];
+/** Node's modules that start a timer for their caller. */
+const TIMER_HELPERS = /^node:(internal\/)?(async_hooks|timers|util\/(debounce|throttle))/;
 
 /** `isFailure`: also warn of what is usually harmless, which a timer never is. Returns a function that ends the search. */
 export function findRealWork(isOfRun: (process: ProcessActor) => boolean, isFailure: boolean): () => void {
@@ -39,7 +41,7 @@ export function findRealWork(isOfRun: (process: ProcessActor) => boolean, isFail
 
 /** Node and the test runner start timers for themselves. */
 function isStartedByUser(): boolean {
-  const site = callers(12).find((one) => !isOwnFile(one) && !/^node:(internal\/)?(async_hooks|timers)/.test(one));
+  const site = callers(12).find((one) => !isOwnFile(one) && !TIMER_HELPERS.test(one));
   return site !== undefined && site === userCaller();
 }
 

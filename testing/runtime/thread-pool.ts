@@ -6,7 +6,7 @@ import crypto from "node:crypto";
 import fs from "node:fs";
 import zlib from "node:zlib";
 import type { Callback } from "./patch.ts";
-import { wrap, wrapIfPresent } from "./patch.ts";
+import { optionalBuiltin, wrap, wrapIfPresent } from "./patch.ts";
 import { callers } from "../platform/platform.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { bound } from "./runtime.ts";
@@ -29,6 +29,7 @@ export function installThreadPool(): void {
     wrapIfPresent(crypto, name, (process, real, args) => callInOrder(process, name, real, args));
   const subtle = Object.getPrototypeOf(crypto.subtle) as object;
   for (const name of Object.getOwnPropertyNames(subtle)) if (name !== "constructor") wrapPromise(subtle, name);
+  wrapPromise(optionalBuiltin("node:sqlite") ?? {}, "backup");
   for (const name of ["compile", "instantiate"])
     wrapPromise((Reflect.get(globalThis, "WebAssembly") ?? {}) as object, name);
   for (const name of ["Inflate", "BrotliCompress", "BrotliDecompress", "ZstdCompress", "ZstdDecompress"]) {
