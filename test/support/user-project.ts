@@ -1,5 +1,15 @@
 /** A temporary project in which the built package and this checkout's dependencies are installed. */
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
@@ -24,8 +34,9 @@ export function userProject(folder: string = "vivarium-project-"): UserProject {
       symlinkSync(path.join(ROOT, "node_modules", name), path.join(modules, name));
     const { packages } = JSON.parse(readFileSync(path.join(ROOT, "package-lock.json"), "utf8"));
     const bundled = Object.keys(packages).filter((name) => packages[name].inBundle);
+    // In the checkout of .ci/versions, each installed package is a link.
     for (const name of ["package.json", "dist", "examples", ...bundled])
-      cpSync(path.join(ROOT, name), path.join(modules, "vivarium", name), { recursive: true });
+      cpSync(realpathSync(path.join(ROOT, name)), path.join(modules, "vivarium", name), { recursive: true });
     write("package.json", "{}");
   });
   afterAll(() => rmSync(project, { recursive: true }));
