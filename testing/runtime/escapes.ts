@@ -16,7 +16,7 @@ import { outOfSimulation } from "../platform/context.ts";
 
 const STUB = "replace it with a stub in the test";
 /** These talk to their own threads while they load a module for a process. */
-const LOADERS = /node_modules.(esbuild|tsx)[/\\]/;
+const LOADERS = /node_modules.(esbuild|tsx|@babel.register)[/\\]/;
 
 /** Fails the run even if the caller catches the error. */
 export function refuse(process: ProcessActor, what: string, advice: string = STUB): never {

@@ -127,8 +127,8 @@ test.each([
     "sqlite.backup",
     async (directory) => {
       const database = new sqlite.DatabaseSync(":memory:");
-      database.exec("create table parts (text)");
-      await sqlite.backup(database, `${directory}/copy`);
+      database.exec("create table parts as select zeroblob(500000)");
+      await sqlite.backup(database, `${directory}/copy`, { rate: 1 });
       database.close();
       return 50_000;
     },

@@ -13,8 +13,13 @@ function namesOf(owner) {
     one && one !== Object.prototype && one !== Function.prototype;
     one = Object.getPrototypeOf(one)
   ) {
-    for (const [name, { value, get }] of Object.entries(Object.getOwnPropertyDescriptors(one)))
-      if ((get || Object(value) === value) && !name.startsWith("_") && !OF_ANY_OBJECT.has(name)) names.add(name);
+    for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(one)))
+      if (
+        ("get" in property || Object(property.value) === property.value) &&
+        !name.startsWith("_") &&
+        !OF_ANY_OBJECT.has(name)
+      )
+        names.add(name);
   }
   return [...names];
 }
