@@ -56,7 +56,8 @@ class SimulatedTimer {
   refresh(): this {
     if (this.#isClosed) return this;
     const caller = running();
-    if (caller?.alive === true && !this.#process.alive)
+    // Node's WebSocket keeps one timer for all its time limits, which no test can change.
+    if (caller?.alive === true && !this.#process.alive && new Origin().isOfUser)
       caller.warnings.raise("shared-timer", { name: caller.name, place: userLine() });
     this.#process.timers.clear(this.#id);
     this.#id = this.#process.setTimer(this.#callback, this.#delay, this.#every, this.#origin);

@@ -145,11 +145,11 @@ fullTest("vitest: a missing internal is named, and a true condition still passes
 });
 
 const FINDINGS = `
-  const run = (name, work) => simulate({ name, runs: 1, servers: 1, faults: [] }, (world) => {
+  const run = (name, work) => simulate({ name, runs: 1, servers: 1, faults: [], strict: false }, (world) => {
     world.process("ann", async ({ connect, run }) => void (run === 1 && await work(world, await connect())), { restartAfter: 1 });
   });
   const drop = (name, check) => test(name, () => run(name, async () => { try { await check(); } catch {} }));
-  test("forgotten", () => void simulate({ runs: 3, servers: 1, faults: [], failOnWarning: true }, () => {}).catch(() => {}));
+  test("forgotten", () => void simulate({ runs: 3, servers: 1, faults: [] }, () => {}).catch(() => {}));
   test("billing", () => run("billing", () => { throw new Error("charged twice"); }));
   drop("expect", () => expect(1).toBe(2));
   drop("resolves", () => expect(Promise.resolve(1)).resolves.toBe(2));

@@ -12,7 +12,7 @@ const { project, write: writeAsIs, node } = userProject();
 /** The check of imports would take a relative specifier for an import of this file. */
 const write = (name, text) => writeAsIs(name, text.replaceAll("HERE/", "./"));
 const HEADER = `import { simulate } from "vivarium/testing";
-  const start = (main, options) => simulate({ runs: 1, faults: [] }, (world) => void world.process("api", main, options));`;
+  const start = (main, options) => simulate({ runs: 1, faults: [], intended: ["idle-module"] }, (world) => void world.process("api", main, options));`;
 
 const SHARED_PROBES = `
   // A compiler drops this line.

@@ -165,8 +165,8 @@ test("an uncaughtException listener gets rejections, timer errors and microtask 
     ["second", "uncaughtException"],
     ["third", "uncaughtException"],
   ];
-  // The run was repeated to record the timeline.
-  expect(heard).toEqual([...once, ...once]);
+  // The run was repeated to record the timeline, and with Vivarium's guarantees.
+  expect(heard).toEqual([...once, ...once, ...once]);
 });
 
 test("sockets: a refused connection and an unknown host give Node's errors", async () => {

@@ -39,7 +39,10 @@ const FAILURES = [
   ["never-exercised", neverEntered],
   ["misleading-result", beside((world) => always(world, "p", () => world.tree()))],
   ["dropped-assertion", beside((world) => world.process("bob", caught))],
-  ["section-in-process", beside((world) => world.process("bob", () => [1, 2].map(() => exclusive(world, "the lock").enter()())))],
+  [
+    "section-in-process",
+    beside((world) => world.process("bob", () => [1, 2].map(() => exclusive(world, "the lock").enter()()))),
+  ],
   ["unknown-host", wrongHost],
 ];
 /** The test has declared these itself. */
