@@ -1,13 +1,25 @@
 /** Finds out which of Apache's behaviours a failure needs, by repeating its run without them, and words the remedies. */
+import { isolate } from "../../sim/faults/records.ts";
+import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { APACHE_BEHAVIOURS } from "../backend/apache.ts";
 import type { Body, Outcome } from "../run/run.ts";
 import { runOnce } from "../run/run.ts";
+import { resized } from "../search/nearby.ts";
 import type { RunPlan } from "../state/plan.ts";
 import { muted } from "./console-output.ts";
 import { isSameFailure } from "./shrink.ts";
 
-/** Servers without a behaviour send other messages, so a race may need other latencies there. */
-const LATENCY_SEEDS = 12;
+/**
+ * Servers without a behaviour send other messages, and may keep a session for longer. So the same bug may need other
+ * latencies there, longer faults, or another way to lose its session. Each variation has other latencies.
+ */
+const VARIATIONS = 12;
+const CHANGES: readonly ((one: ScheduledFault, servers: number) => Fault)[] = [
+  ({ fault }) => fault,
+  withProcessIsolated,
+  ({ fault }) => resized(fault, 2),
+  ({ fault }) => resized(fault, 1.25),
+];
 
 /** By the names in `APACHE_BEHAVIOURS`. */
 export const REMEDIES: Readonly<Record<string, string>> = {
@@ -31,9 +43,9 @@ export const REMEDIES: Readonly<Record<string, string>> = {
 export async function describeApacheNeeds(plan: RunPlan, body: Body, failed: Outcome): Promise<string[]> {
   if (plan.target !== "apache") return [];
   const failsWith = async (behaviours: readonly string[]): Promise<boolean> => {
-    for (let tried = 0; tried <= LATENCY_SEEDS; tried++) {
-      const latencies = tried === 0 ? plan.latencies : tried;
-      if (isSameFailure(await runOnce({ ...plan, behaviours, latencies }, body, muted()), failed)) return true;
+    for (let nth = 0; nth <= VARIATIONS; nth++) {
+      const outcome = await runOnce({ ...variationOf(plan, failed, nth), behaviours }, body, muted());
+      if (isSameFailure(outcome, failed)) return true;
     }
     return false;
   };
@@ -49,4 +61,19 @@ export async function describeApacheNeeds(plan: RunPlan, body: Body, failed: Out
     `If your code runs only against Vivarium's servers, pass target: "vivarium".`,
   ];
   return [lines.join("\n")];
+}
+
+/** A test may count on exactly the faults that it has written. */
+function variationOf(plan: RunPlan, { drawn, faults }: Outcome, nth: number): RunPlan {
+  if (nth === 0) return plan;
+  const change = CHANGES[nth % CHANGES.length]!;
+  const changed = faults.map((one) => ({ when: one.when, fault: { ...change(one, plan.servers ?? 3) } }));
+  return { ...plan, latencies: nth, ...(drawn && { faults: changed }) };
+}
+
+/** A client of Vivarium leaves a stranded follower in time. Its session expires only if it reaches no server. */
+function withProcessIsolated({ when, fault }: ScheduledFault, count: number): Fault {
+  if (!("passes" in when) || fault.kind !== "partition") return fault;
+  const servers = Array.from({ length: count }, (_, i) => `server${i + 1}`);
+  return fault.groups.flat().includes(when.process) ? fault : isolate(when.process, servers, fault.lasts);
 }

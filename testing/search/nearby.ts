@@ -80,7 +80,7 @@ function moved({ when: from, fault }: ScheduledFault, by: number, servers: reado
   return isClientCut ? servers.map((to) => ({ when, fault: { ...fault, to } })) : [{ when, fault: { ...fault } }];
 }
 
-function resized(fault: Fault, factor: number): Fault {
+export function resized(fault: Fault, factor: number): Fault {
   if ("lasts" in fault) return { ...fault, lasts: Math.ceil(fault.lasts * factor) };
   return "down" in fault ? { ...fault, down: Math.ceil(fault.down * factor) } : fault;
 }

@@ -3,6 +3,7 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { APACHE_BEHAVIOURS } from "../../../testing/backend/apache.ts";
 import { simulate } from "../../../testing/index.ts";
+import { REMEDIES } from "../../../testing/report/apache-needs.ts";
 import { runOnce } from "../../../testing/run/run.ts";
 import { planOf } from "../../../testing/simulate/regressions.ts";
 import { MODES, torture } from "../../../torture/index.ts";
@@ -110,6 +111,8 @@ test("torture takes the target, and refuses another", async () => {
   expect([await isSeen("no lease", run("apache")), await isSeen("no lease", run())]).toEqual([true, false]);
   await expect(isSeen("no lease", run("java"))).rejects.toThrow(TypeError);
 });
+
+test("each behaviour has a remedy", () => expect(Object.keys(REMEDIES)).toEqual(Object.keys(APACHE_BEHAVIOURS)));
 
 function rowsOf(page, heading) {
   const text = fs.readFileSync(new URL(`../../../docs/${page}`, import.meta.url), "utf8");

@@ -50,6 +50,35 @@ test("the run of a late write replays exactly, and its report names that behavio
   expect(await messageOf(simulate({ runs: 1, faults: [] }, () => false))).not.toContain("Apache");
 });
 
+test("a report does not blame Apache if a stranded follower has only caused an expiry that the code mishandles", async () => {
+  const body = (world) => {
+    const main = async ({ connect, sleep }) => {
+      const zk = await connect({ hosts: "server1:2181,server2:2181" });
+      await zk.exists("/");
+      await sleep(4000);
+      if (zk.over) world.reportViolation("the session lives", "it has expired");
+    };
+    world.process("ann", main);
+  };
+  const { file } = await savedFailureOf(simulate({ runs: 1, faults: [] }, () => false));
+  const saved = JSON.parse(fs.readFileSync(file, "utf8"));
+  const messages = [];
+  for (const [follower, other] of [
+    ["server1", "server2"],
+    ["server2", "server1"],
+  ]) {
+    const fault = { kind: "partition", groups: [[follower], [other, "server3"]], oneWay: false, lasts: 3200 };
+    const faults = [{ when: { process: "ann", nth: 1, passes: "reply to exists /" }, fault }];
+    for (const target of ["apache", undefined]) {
+      fs.writeFileSync(file, JSON.stringify({ ...saved, target, drawn: true, learnedPeriod: 5000, faults }));
+      await simulate({ runs: 1, faults: [], regressions: [file] }, body).catch(({ message }) => messages.push(message));
+    }
+  }
+  // The saved faults fail only at the client's own follower, and only with Apache's guarantees.
+  expect(messages).toEqual([expect.stringMatching(/^the session lives/)]);
+  expect(messages[0]).not.toContain("needs a behaviour");
+});
+
 test("a saved run without a target has Vivarium's guarantees", async () => {
   const { file } = await savedFailureOf(simulate(APACHE, stopsOnDisconnect));
   const regression = () => simulate({ runs: 1, faults: [], regressions: [file] }, stopsOnDisconnect);

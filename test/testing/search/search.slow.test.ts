@@ -187,7 +187,7 @@ test("an exhaustive search also injects crashes in the middle of writeFile()", a
 
 test("a short-lived process gets every fault at every injection point, including its last one", async () => {
   const main = async ({ connect }: Environment) => (await connect({ retry: true })).exists("/");
-  const { faultPoints } = await simulate({ runs: 20 }, (world) => world.process("ann", main, { restartAfter: 100 }));
+  const { faultPoints } = await simulate({ runs: 25 }, (world) => world.process("ann", main, { restartAfter: 100 }));
   expect(faultPoints.untried.filter((pair) => pair.includes("exists"))).toEqual([]);
 });
 

@@ -26,6 +26,7 @@ const neverEntered = beside((world) => exclusive(world, "the lock"));
 const wrongHost = (world) => {
   world.process("ann", ({ connect }) => connect({ hosts: "zk:2181", connectTimeout: 100 }).catch(() => {}));
 };
+const enterTwice = (section) => [1, 2].forEach(() => section.enter()());
 const caught = () => {
   try {
     assert.ok(false, "wrong");
@@ -39,10 +40,7 @@ const FAILURES = [
   ["never-exercised", neverEntered],
   ["misleading-result", beside((world) => always(world, "p", () => world.tree()))],
   ["dropped-assertion", beside((world) => world.process("bob", caught))],
-  [
-    "section-in-process",
-    beside((world) => world.process("bob", () => [1, 2].map(() => exclusive(world, "the lock").enter()()))),
-  ],
+  ["section-in-process", beside((world) => world.process("bob", () => enterTwice(exclusive(world, "the lock"))))],
   ["unknown-host", wrongHost],
 ];
 /** The test has declared these itself. */
