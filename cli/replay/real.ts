@@ -14,7 +14,7 @@ import { differencesOf, whyNotReal } from "../../real/world.ts";
 import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import { writePage } from "../options/page.ts";
-import { differencesOnApache, requireApache, slowerForApache } from "../../real/apache-scenario.ts";
+import { differencesOnApache, isLeftOutOnApache, requireApache, slowerForApache } from "../../real/apache-scenario.ts";
 import { describeIncident, stallsOf } from "../../real/account.ts";
 import { departuresOf, formatDepartures } from "../../sim/run/account-notes.ts";
 import { mustHold } from "../../sim/checkers/waivers/exceptions.ts";
@@ -26,6 +26,7 @@ import { printable } from "../../core/base/printable.ts";
 
 export interface RealReplay extends Pick<RealOptions, "attach"> {
   readonly scenario: Scenario;
+  readonly isWritten: boolean;
   /** Set if the scenario is built in. The entry says what is expected to happen. */
   readonly entry: CatalogueEntry | undefined;
   readonly full: boolean;
@@ -45,7 +46,12 @@ export async function replayForReal(
 ): Promise<Result> {
   requireSignals();
   const { scenario, options } = replay;
-  const { apache = false, keep = false, verbose = false, requireFaults = false } = options;
+  const { apache = false, keep = false, verbose = false } = options;
+  // Without a fault that real servers leave out, the others may have nothing to act on.
+  const lacksFaults = scenario.faults.some(
+    (one) => whyNotReal(one) !== undefined || (apache && isLeftOutOnApache(one)),
+  );
+  const { requireFaults = replay.isWritten && !lacksFaults } = options;
   const { slower = apache ? slowerForApache(scenario) : 1 } = options;
   if (apache) requireApache();
   const leftOut = [
@@ -73,7 +79,8 @@ export async function replayForReal(
     const departures = departuresOf(scenario, { faults: report.account.faults, steps: [] });
     // The waivers of a real run apply from its start.
     const uncheckedSteps = mustHold(report.waived, "C7") ? [] : [UNCHECKED_RESULTS.throughout];
-    const result = resultOf({ ...report, scenario, departures, leftOut, uncheckedSteps }, requireFaults);
+    const isIncomplete = replay.isWritten && lacksFaults;
+    const result = resultOf({ ...report, scenario, departures, leftOut, uncheckedSteps, isIncomplete }, requireFaults);
     if (report.violation === undefined)
       for (const line of [...formatDepartures(scenario, departures), ...hintsOn(result, options)])
         print(printable(line));

@@ -46,6 +46,8 @@ export interface FinishedRun {
   readonly departures: ReturnType<typeof departuresOf>;
   /** A sentence for each part of the scenario that real servers skipped or weakened. */
   readonly leftOut?: readonly string[];
+  /** Real servers have left out a fault of a written scenario. With departures, it is skipped instead of passing. */
+  readonly isIncomplete?: boolean;
 }
 
 export function resultOf(run: FinishedRun, requireFaults: boolean): Result {
@@ -75,11 +77,15 @@ function verdictOf(
   const failure = violation === undefined ? requireFaults && (skip ?? formatUnmet(run)) : formatViolated(violation);
   if (failure !== false) return { status: "failed", verdict: `Failed: ${failure}.` };
   if (skip !== undefined) return { status: "skipped", verdict: `Skipped: ${skip}.` };
+  if (run.isIncomplete && run.departures.length > 0)
+    return { status: "skipped", verdict: `Skipped: the invariants held, but ${limits.join("; ")}.` };
   return { status: "passed", verdict: limits.length === 0 ? "Passed." : `Passed, but ${limits.join("; ")}.` };
 }
 
-/** The options that tell more about a run that passed only in part. */
+/** What to do about faults that did not happen, and the options that tell more about a run that passed only in part. */
 export function hintsOn({ status, unmetFaults = [], waivers = [] }: Result, { verbose }: ReplayOptions): string[] {
+  if (status === "failed" && unmetFaults.length > 0)
+    return ['Correct these faults in the scenario. If it does not need one, write "optional": true beside its "when".'];
   if (status !== "passed" && status !== "skipped") return [];
   return [
     ...(status === "skipped" || unmetFaults.length > 0

@@ -363,9 +363,10 @@ const SCHEDULE_ENTRY: Keys<keyof ScenarioFault> = {
     "of such events.",
   ],
   optional: [
-    "Exempts the fault from `--require-faults`.",
+    "Lets the run pass without this fault.",
     "",
-    "`--require-faults` fails a run in which a fault has one of these outcomes:",
+    "`replay` fails a run in which any other fault has one of these outcomes. For a seed or a recorded failure, it does",
+    "so only with `--require-faults`.",
     "",
     "- `never struck`: the trigger did not fire before the faults healed, or no server had the role.",
     "- `no effect`: the fault had nothing to act on. For example, a partition held back no traffic, or a disk error",
@@ -373,8 +374,8 @@ const SCHEDULE_ENTRY: Keys<keyof ScenarioFault> = {
     '- `cut short`: the fault ended early, usually at `calmAt`. A fault that lasts `"forever"`, or that your own',
     "  `heal` or `crash` ends, is not cut short.",
     "",
-    "With `--real`, effects are not measured, and a fault that real servers do not support counts as",
-    "`never struck`.",
+    "With `--real`, traffic is not measured. A fault that real servers do not support counts as `never struck`, and",
+    "the run is then skipped.",
   ],
 };
 

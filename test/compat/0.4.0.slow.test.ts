@@ -67,7 +67,8 @@ fullTest.each([
 });
 
 fullTest("a scenario of 0.4.0 with late events and a library client's options keeps every field, and replays", () => {
-  release.expectScenarioReplays("scenario.json");
+  // No event falls within its faults.
+  release.expectScenarioReplays("scenario.json", "Failed: 3 faults did not happen as written.");
 });
 
 fullTest.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(

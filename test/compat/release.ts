@@ -136,10 +136,11 @@ export class Release {
     expect(status).toBe(0);
   }
 
-  /** A scenario file is read with every field, and its replay passes. */
-  expectScenarioReplays(file: string): void {
+  /** A scenario file is read with every field, and its replay ends with `verdict`. */
+  expectScenarioReplays(file: string, verdict = "Passed"): void {
     expect(JSON.parse(writeScenario(readScenario(this.read(file))))).toMatchObject(JSON.parse(this.read(file)));
-    expect(runVivarium(["replay", this.path(file)]).status).toBe(0);
+    const { status, stdout } = runVivarium(["replay", this.path(file)]);
+    expect([status, stdout]).toEqual([verdict === "Passed" ? 0 : 1, expect.stringContaining(`\n${verdict}`)]);
   }
 
   /** A failure file is read with every field, and its replay violates `invariant`. */

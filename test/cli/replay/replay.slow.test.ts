@@ -41,20 +41,36 @@ test("replay: prints the timeline of a built-in scenario, which passes", async (
   expect(out).toContain("All invariants held");
 });
 
-test("replay: says that a fault never struck, and fails for it with --require-faults", async () => {
+test("replay: a written scenario fails if a fault never struck, unless that is optional", async () => {
   const fault = { kind: "crash", host: "leader", down: 100 };
   const faults = [{ at: 500 }, { host: "server1", fact: "adopted", nth: 99 }].map((when) => ({ when, fault }));
   writeFileSync(file, JSON.stringify({ faults }));
-  expect(await run(file)).toBe(0);
-  expect(out).toMatch(/\nThis run is no test of the whole scenario\. .*\nPassed, but 1 fault .*\n$/);
-  expect(await run(file, { requireFaults: true })).toBe(1);
+  expect(await run(file)).toBe(1);
   expect(out).toMatch(
-    /never triggered: as server1 reports "adopted" for the 99th time[^]*\nFailed: 1 fault did not happen as written\.\n$/,
+    /never triggered: as server1 reports "adopted" for the 99th time[^]*"optional": true.*\nFailed: 1 fault did not happen as written\.\n$/,
   );
   const named = () => runNamedScenario({ scenario: readScenario(readFileSync(file, "utf8")), shows: [] }).missing;
   expect(named()).toContain("for the 99th time");
   writeFileSync(file, JSON.stringify({ faults: faults.slice(0, 1) }));
   expect([await run(file, { requireFaults: true }), named()]).toEqual([0, undefined]);
+  writeFileSync(file, JSON.stringify({ faults: [faults[0], { ...faults[1], optional: true }] }));
+  expect(await run(file)).toBe(0);
+});
+
+const RECORD = { build: "", mutants: [], violation: { invariant: "Q1", what: "", at: 1 }, hash: "", scenarioHash: "" };
+
+test.each([
+  ["a saved seed", { name: drawScenario(5).name }],
+  ["a saved standalone seed", { name: "standalone-seed-5" }],
+  ["a shrunk seed", { name: "q1-seed-5" }],
+  ["a recorded failure", { failure: RECORD }],
+  ["a recorded failure of version 1", { about: "Breaks Q1: a commit lacks a quorum." }],
+])("replay: the faults of %s are required only with --require-faults", async (_, fields) => {
+  const faults = [{ when: { at: 200 }, fault: { kind: "pause", host: "server1", lasts: 30_000 } }];
+  writeFileSync(file, JSON.stringify({ ...fields, phases: [], calmAt: 600, faults }));
+  expect(await run(file)).toBe(0);
+  expect(out).toMatch(/\nThis run is no test of the whole scenario\. .*\nPassed, but 1 fault .*\n$/);
+  expect(await run(file, { requireFaults: true })).toBe(1);
 });
 
 test("replay: a planted bug gives exit code 1, and the verdict states the invariant", async () => {

@@ -34,17 +34,25 @@ async function replay(scenarios, ...flags) {
 }
 
 test("an unmet expectation is skipped, the invariants are checked, and a pass is partial", { timeout }, async () => {
-  const { code, output, junit } = await replay([scenario(CUT), scenario(CUT, ["OK", "CONNECTIONLOSS"])], "--json");
+  const met = [{ ...CUT, optional: true }, CUT].map((fault) => scenario(fault, ["OK", "CONNECTIONLOSS"]));
+  const { code, output, junit } = await replay([scenario(CUT), ...met], "--json");
   expect(code, output).toBe(0);
   const { scenarios, ...counts } = JSON.parse(output);
-  expect(counts).toMatchObject({ passed: 1, failed: 0, skipped: 1, errors: 0 });
+  expect(counts).toMatchObject({ passed: 1, failed: 0, skipped: 2, errors: 0 });
   expect(scenarios).toMatchObject([
     { status: "skipped", partial: true, skippedExpectation: { invariant: "unexpected result" } },
     { status: "passed", partial: true },
+    { status: "skipped", unmetFaults: [{ outcome: "never struck" }] },
   ]);
   expect(scenarios[0].violation).toBeUndefined();
   expect(scenarios[0].output).toMatch(/client1 is killed[^]*All invariants held[^]*BADVERSION/);
-  expect(junit).toMatch(/failures="0" errors="0" skipped="1"[^]*<skipped message=".*BADVERSION.*left out/);
+  expect(junit).toMatch(/failures="0" errors="0" skipped="2"[^]*<skipped message=".*BADVERSION.*left out/);
+});
+
+test("a fault that real servers support must strike", { timeout }, async () => {
+  const never = { ...CUT, when: { says: "delete", to: "client1", nth: 1 } };
+  const { code, output } = await replay([scenario(never, ["OK", "CONNECTIONLOSS"])]);
+  expect([code, output]).toEqual([1, expect.stringContaining("never struck")]);
 });
 
 fullTest("--require-faults fails it, even if the fault is optional", { timeout }, async () => {

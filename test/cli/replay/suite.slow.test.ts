@@ -62,10 +62,12 @@ test("suite: every file runs whatever the others do, and the text, JSON and JUni
   expect((await run([fileOf(FAILS), fileOf(PASSES)])).code).toBe(1);
 });
 
-test("suite: --require-faults applies to each scenario, and to each seed of --latencies", async () => {
+test("suite: the faults are required of each written scenario, and of each seed of --latencies", async () => {
   const folder = folderOf({ "a.json": PASSES, "b.json": CUT_SHORT });
-  expect(await run(folder)).toMatchObject({ code: 0, last: expect.stringContaining("2 scenarios, 1 of them with") });
-  expect(await run(folder, { requireFaults: true })).toMatchObject({
+  const seeds = folderOf({ "a.json": PASSES, "b.json": { ...CUT_SHORT, name: "seed-1" } });
+  expect(await run(seeds)).toMatchObject({ code: 0, last: expect.stringContaining("2 scenarios, 1 of them with") });
+  expect((await run(seeds, { requireFaults: true })).code).toBe(1);
+  expect(await run(folder)).toMatchObject({
     code: 1,
     out: expect.stringContaining("cut short"),
   });
@@ -73,8 +75,8 @@ test("suite: --require-faults applies to each scenario, and to each seed of --la
   const cuts = [1, 2, 3].map((id) =>
     fileOf(withFault({ kind: "cut", from: "client1", to: `server${id}`, how: "reset" })),
   );
-  expect((await run(cuts, { requireFaults: true })).last).toContain("1 passed, 2 failed");
-  expect((await run(cuts, { requireFaults: true, latencies: 20 })).last).toContain("0 passed, 3 failed");
+  expect((await run(cuts)).last).toContain("1 passed, 2 failed");
+  expect((await run(cuts, { latencies: 20 })).last).toContain("0 passed, 3 failed");
 });
 
 test("suite: runs only the modules that are named as scenarios, and names the files that it skips", async () => {
@@ -102,7 +104,8 @@ test("suite: refuses an empty folder, an option for one run, and a report over a
 test.each([
   [/^Passed\.$/, PASSES],
   [/^Failed: an expectation/, FAILS],
-  [/^Passed, but 1 fault did not happen as written/, CUT_SHORT],
+  [/^Passed, but 1 fault did not happen as written/, { ...CUT_SHORT, name: "seed-1" }],
+  [/^Failed: 1 fault did not happen as written/, CUT_SHORT],
   [/^Passed, but some checks were relaxed/, LOSES_DATA],
   [/^Failed: a violation of D3 \(/, { ...LOSES_DATA, strict: true }],
 ])("replay: the last line is the verdict %s", async (verdict, scenario) => {
