@@ -1,6 +1,6 @@
 /**
  * The planted bugs, or mutants: bugs that a simulated server can be given by name, to show that the simulator's
- * checkers detect them. Only tests and the simulator plant them; no configuration of a real server does.
+ * checkers detect them. Only tests, the simulator and `vivarium chaos` plant them; no configuration of a server does.
  *
  * Core tests for `commit-without-quorum` as `bugs.commitWithoutQuorum`, and in no other way. The list is closed,
  * because each switch makes core harder to read: write a new bug as a patch in bench/search/bugs.json. The file is long
@@ -537,7 +537,7 @@ export const STORAGE_MUTANTS: readonly StorageMutant[] = STORAGE.map(({ name }) 
 export type Mutants = ReadonlySet<MutantName>;
 
 type CamelCase<Name> = Name extends `${infer Head}-${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Name;
-/** Behaviours of Apache's servers or of earlier releases. Only the testing kit turns them on, so they have no public name. */
+/** Behaviours of Apache's servers or of earlier releases. Only the testing kit and `chaos` turn them on, so they have no public name. */
 const KIT_FLAGS = {
   revalidateOvertakes: false,
   stallsCount: false,

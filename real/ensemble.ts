@@ -22,6 +22,11 @@ const launchOurs: Launch = (server, events) => new ServerProcess(server, events)
 /** Waits for `condition`, and fails with the message `message` if it times out. */
 export type Expect = (message: string, condition: () => boolean) => Promise<void>;
 
+interface EnsembleOptions extends ProxyOptions {
+  /** Our servers give only Apache's guarantees. */
+  readonly likeApache?: boolean;
+}
+
 export class RealEnsemble {
   readonly names: readonly string[];
   readonly network: FaultProxy;
@@ -29,6 +34,7 @@ export class RealEnsemble {
   readonly world: RealWorld;
   readonly #voters: number;
   readonly #launch: Launch;
+  readonly #likeApache: boolean;
   #locals: readonly LocalServer[] = [];
   /** When it first served. */
   began: Micros = monotonicMicros();
@@ -39,10 +45,11 @@ export class RealEnsemble {
     scenario: Scenario,
     failed: (what: string, server: string) => void,
     launch: Launch = launchOurs,
-    proxyOptions?: ProxyOptions,
+    { likeApache = false, ...proxyOptions }: EnsembleOptions = {},
   ) {
     requireSignals();
     this.#launch = launch;
+    this.#likeApache = likeApache;
     this.names = serversOf(scenario);
     this.#voters = scenario.voters;
     this.network = new FaultProxy(scenario.seed, proxyOptions);
@@ -66,7 +73,7 @@ export class RealEnsemble {
     };
     const counts = { servers: this.#voters, observers: names.length - this.#voters };
     this.#locals = await layOut({ ...counts, basePort: 0, dataDir, lines, routes, ...more });
-    this.#locals.forEach((local, i) => this.world.addServer(names[i]!, local, this.#launch));
+    this.#locals.forEach((local, i) => this.world.addServer(names[i]!, local, this.#launch, this.#likeApache));
     return this.#locals;
   }
 

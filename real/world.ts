@@ -131,7 +131,7 @@ export class RealWorld implements AnyWorld {
     );
   }
 
-  addServer(name: string, local: LocalServer, launch: Launch): void {
+  addServer(name: string, local: LocalServer, launch: Launch, likeApache: boolean): void {
     const { config, ensemble } = this.#scenario;
     // The run's directories are new.
     if (config.dbAutocreate === false) fs.writeFileSync(path.join(local.directory, "data", INITIALIZE), "");
@@ -140,6 +140,7 @@ export class RealWorld implements AnyWorld {
       configFile: local.configFile,
       config,
       ensemble,
+      likeApache,
       points: this.#factTriggers.filter(({ when, left }) => when.host === name && left > 0),
     });
     const restarts = this.#scenario.faults.filter(

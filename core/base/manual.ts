@@ -76,6 +76,7 @@ export const TOPICS = {
   reconfig: { page: "docs/operate/membership.md", section: "Add or remove a member by reconfig" },
 
   firstEnsemble: { page: "docs/start/first-ensemble.md" },
+  apacheChanges: { page: "docs/testing/apache.md", section: "What changes" },
   chaos: { page: "docs/testing/chaos.md" },
   chaosExclusion: { page: "docs/testing/chaos.md", section: "Mutual exclusion" },
   controlApi: { page: "docs/testing/chaos.md", section: "The control API" },

@@ -1,7 +1,7 @@
 """Only one client at a time may work on the report.
 
 npx vivarium chaos --clients 2 -- python3 -m pytest -q test_lock.py -k naive
-npx vivarium chaos --clients 2 --apache -- python3 -m pytest -q test_lock.py -k until_disconnected
+npx vivarium chaos --clients 2 -- python3 -m pytest -q test_lock.py -k until_disconnected
 """
 import time
 from threading import Event

@@ -1,6 +1,6 @@
 """A worker that is told of a job outside ZooKeeper must find that job.
 
-npx vivarium chaos --faults lagging-reader -- python3 -m pytest -q test_stale_read.py -k naive
+npx vivarium chaos -- python3 -m pytest -q test_stale_read.py -k naive
 """
 import time
 
@@ -15,8 +15,10 @@ def naive(zk, job):
 
 
 def correct(zk, job):
-    # On Apache's servers, a deposed leader still answers a sync. To cover that too, make a write in its place.
-    zk.sync(job)
+    # A transaction needs a quorum, even if it changes nothing. A sync does not: a deposed leader of Apache's answers it.
+    barrier = zk.transaction()
+    barrier.check("/", -1)
+    barrier.commit()
     return zk.exists(job)
 
 

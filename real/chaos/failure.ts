@@ -1,6 +1,7 @@
 /** A failed run on disk: saves it, shrinks its schedule, and measures how often the result reproduces. */
 import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import type { Rate } from "./apache-need.ts";
 import { withoutStall } from "./attempts.ts";
 import type { HangLimits } from "./phases.ts";
 import { Refusal } from "./refusal.ts";
@@ -81,11 +82,35 @@ export class SavedFailure {
     return reproduced;
   }
 
+  /**
+   * Repeats the schedule with Vivarium's guarantees, until it fails in the same way. A run that gives no verdict, or
+   * fails in another way, is no evidence and does not count.
+   */
+  async repeatOnVivarium(times: number): Promise<Rate> {
+    const { apache: _apache, ...schedule } = this.outcome.schedule;
+    let passed = 0;
+    for (let i = 0; i < times; i++) {
+      const outcome = await this.#run({ ...schedule, target: "vivarium" }, this.#hangLimits);
+      if (this.#isSame(outcome)) return { times: 1, of: passed + 1 };
+      if (outcome !== undefined && outcome.failure === undefined) passed++;
+    }
+    return { times: 0, of: passed };
+  }
+
   async #reproduce(schedule: Schedule, hangLimits: HangLimits | undefined): Promise<Outcome | undefined> {
+    const outcome = await this.#run(schedule, hangLimits);
+    return this.#isSame(outcome) ? outcome : undefined;
+  }
+
+  #isSame(outcome: Outcome | undefined): boolean {
+    return outcome?.failure?.signature === this.outcome.failure!.signature;
+  }
+
+  /** Undefined if the run gives no verdict. */
+  async #run(schedule: Schedule, hangLimits: HangLimits | undefined): Promise<Outcome | undefined> {
     const { workload, signal, print } = this.#options;
     try {
-      const outcome = await withoutStall(() => runOnce(workload, schedule, signal, hangLimits));
-      return outcome.failure?.signature === this.outcome.failure!.signature ? outcome : undefined;
+      return await withoutStall(() => runOnce(workload, schedule, signal, hangLimits));
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       print(`A run counts as not reproduced: ${error.message}`);

@@ -4,11 +4,14 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { Struck } from "../control/injector.ts";
 import type { ControlFault, Planned } from "../control/records.ts";
-import { COPY, lagsReaders, READERS } from "../control/records.ts";
+import { COPY, lagsReaders, READERS, STRAND_SERVERS_MIN } from "../control/records.ts";
 import type { Settings } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
 import { APACHE_SYNC_LIMIT } from "./servers.ts";
 
+/** It needs Apache's guarantees. With Vivarium's, a follower stops serving before a session can expire. */
+export const STRANDED = "stranded-follower";
+export const LAGGING = "lagging-reader";
 export const DEFAULT_CATEGORIES = [
   "lost-reply",
   "expire",
@@ -18,12 +21,12 @@ export const DEFAULT_CATEGORIES = [
   "pause",
   "outage",
   "container-removal",
+  "lagging-reader",
+  "stranded-follower",
 ] as const;
 /** Only on request, because a test that passes under the others need not expect them. */
-export const OPTIONAL_CATEGORIES = ["crash", "down-at-start", "lagging-reader"] as const;
-/** Only on Apache's servers, and there by default. Vivarium's followers stop serving before a session can expire. */
-export const STRANDED = "stranded-follower";
-export type Category = (typeof DEFAULT_CATEGORIES | typeof OPTIONAL_CATEGORIES)[number] | typeof STRANDED;
+export const OPTIONAL_CATEGORIES = ["crash", "down-at-start"] as const;
+export type Category = (typeof DEFAULT_CATEGORIES | typeof OPTIONAL_CATEGORIES)[number];
 export const CATEGORIES: readonly Category[] = [...DEFAULT_CATEGORIES, ...OPTIONAL_CATEGORIES];
 export type FaultName = Category | "leader-partition";
 
@@ -37,7 +40,7 @@ const BEYOND_START_TIMEOUTS: Millis = 20_000;
 
 /** Long enough for a reader that is told of the write by other means, and well within `syncLimit`. */
 const LAG_SHARE_OF_SESSION = 0.175;
-const LAG_MAX: Millis = 1000;
+export const LAG_MAX: Millis = 1000;
 
 interface Site {
   readonly trigger: Omit<Planned, "fault">;
@@ -52,6 +55,14 @@ interface Site {
   readonly prng: Prng;
 }
 
+/** What the servers lack for a fault, if anything. */
+export function lackFor(category: Category, { servers, target }: Settings): string | undefined {
+  if (category === LAGGING && servers < 2) return "2 servers or more";
+  if (category !== STRANDED) return undefined;
+  if (servers < STRAND_SERVERS_MIN) return `${STRAND_SERVERS_MIN} servers or more`;
+  return target === "apache" ? undefined : "Apache's guarantees, which --target vivarium turns off";
+}
+
 export function faultNames(only: readonly Category[], servers: number): FaultName[] {
   return [...only, ...(only.includes("partition") && servers > 1 ? (["leader-partition"] as const) : [])];
 }
@@ -62,7 +73,7 @@ export function recordsOf(name: FaultName, site: Site): Planned[] {
 }
 
 function faultOf(name: FaultName, { host, mustExpire, uses, settings, prng }: Site): ControlFault {
-  const { sessionTimeout, servers, apache } = settings;
+  const { sessionTimeout, servers, target } = settings;
   // Well above or well below the session timeout, so that the outcome recurs.
   const lasts = Math.round(sessionTimeout * (mustExpire || prng.chance(3, 4) ? 1.5 : 0.2));
   switch (name) {
@@ -85,7 +96,7 @@ function faultOf(name: FaultName, { host, mustExpire, uses, settings, prng }: Si
       return { kind: "crash", host: "leader", seed: 0, down: 100 * (1 + prng.below(10)) };
     case "leader-partition": {
       // The followers elect another leader only after `syncLimit`.
-      const sessions = apache ? APACHE_SYNC_LIMIT + 1 : 1;
+      const sessions = target === "apache" ? APACHE_SYNC_LIMIT + 1 : 1;
       return { kind: "partition", groups: [["leader"], ["followers"]], lasts: Math.round(sessions * sessionTimeout) };
     }
     case STRANDED:
@@ -94,7 +105,7 @@ function faultOf(name: FaultName, { host, mustExpire, uses, settings, prng }: Si
       const by = 5 + prng.below(Math.floor(sessionTimeout / 20));
       return { kind: "slow", from: "servers", to: host, by, lasts: sessionTimeout };
     }
-    case "lagging-reader": {
+    case LAGGING: {
       const by = Math.min(LAG_MAX, Math.round(sessionTimeout * LAG_SHARE_OF_SESSION));
       return { kind: "slow", from: "leader", to: READERS, by, lasts: sessionTimeout };
     }
@@ -121,7 +132,7 @@ export function isContainerRemoval(fault: ControlFault): boolean {
 /** The category of a fault from a file or the control API. A fault that fits none is named by its kind. */
 export function categoryOf({ when, fault }: Pick<Struck, "when" | "fault">): string {
   if (fault.kind === "strand") return STRANDED;
-  if (fault.kind === "slow") return lagsReaders(fault) ? "lagging-reader" : "latency";
+  if (fault.kind === "slow") return lagsReaders(fault) ? LAGGING : "latency";
   if (fault.kind === "crash" && fault.host === "leader") return "leader-kill";
   if (fault.kind !== "cut" || when === undefined) return fault.kind;
   const receiver = "client" in when ? when.client : "says" in when ? when.to : undefined;

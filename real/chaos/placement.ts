@@ -15,10 +15,10 @@ import type { Struck } from "../control/injector.ts";
 import type { ControlFault, Planned } from "../control/records.ts";
 import { HOLDER } from "../control/records.ts";
 import type { Category, FaultName } from "./faults.ts";
-import { EAGER_CONTAINER_CHECK, faultNames, OPTIONAL_CATEGORIES, recordsOf, STRANDED } from "./faults.ts";
+import { EAGER_CONTAINER_CHECK, faultNames, LAGGING, OPTIONAL_CATEGORIES, recordsOf, STRANDED } from "./faults.ts";
 import { Alignment, shapeOf } from "./alignment.ts";
 import type { Point, Recording } from "./points.ts";
-import { pointsOf, recoveryPointsOf, requestTriggerOf, triggerOf } from "./points.ts";
+import { pointsOf, recoveryPointsOf, requestTriggerOf, triggerOf, writesReadSoon } from "./points.ts";
 import type { Outcome } from "./run.ts";
 import type { Schedule, Settings } from "./schedule.ts";
 import type { Step } from "./steps.ts";
@@ -35,17 +35,32 @@ type Proposal = Placement<Recorded, Point>;
 
 /**
  * Each run gets one of these in turn; "recovery" is a fault during the recovery from another. A run never has two: a
- * client that wakes from a pause inside a partition cannot know in time that it lost its lock.
+ * client that wakes from a pause inside a partition cannot know in time that it lost its lock. One lag has an even seed
+ * and one an odd seed, which place the sessions differently (spread.ts).
  */
-const ROTATION = ["recovery", "expire", "outage", "partition", "pause"] as const;
-const APACHE_ROTATION = ["recovery", STRANDED, "expire", "outage", STRANDED, "partition", "pause"] as const;
-const LONG = ["expire", "outage", "partition", "pause", ...OPTIONAL_CATEGORIES, STRANDED] as const;
+const ROTATION = [
+  "recovery",
+  STRANDED,
+  "expire",
+  "outage",
+  STRANDED,
+  LAGGING,
+  "partition",
+  "pause",
+  LAGGING,
+  ...OPTIONAL_CATEGORIES,
+] as const;
+/** These keep their turns even where they cannot be placed. Another long fault then takes their place. */
+const USUAL_TURNS: readonly string[] = ["recovery", "expire", "outage", "partition", "pause"];
+/** A run with one of these has no other fault. A reconnect or an election would take a client away from its follower. */
+const ALONE: readonly string[] = [STRANDED, LAGGING];
+const LONG = ["expire", "outage", "partition", "pause", ...OPTIONAL_CATEGORIES, LAGGING, STRANDED] as const;
 const SHORT: readonly FaultName[] = ["leader-kill", "leader-partition", "latency", "container-removal"];
 const PROPOSALS = 5000;
 const LOST_REPLIES_MAX = 16;
 /** Steps between two lost replies of a client, so that one operation does not use up its retries. */
 const LOST_REPLIES_APART = 4;
-/** Every write should lose its reply once within this share of the runs. The rest make up for triggers that missed. */
+/** Every write should lose its reply once within this share of the runs that lose replies. The rest make up for triggers that missed. */
 const SWEEP_SHARE = 0.6;
 
 const isAtStep = ({ type, at }: Point): boolean => at === undefined && type !== "start";
@@ -67,6 +82,10 @@ export class Placer {
   /** The position of each step in the baseline. */
   readonly #positions = new Map<Step, number>();
   readonly #atStep: ReadonlyMap<Step | undefined, Point>;
+  readonly #readSoon: ReadonlySet<Step>;
+  readonly #rotation: readonly (typeof ROTATION)[number][];
+  /** The number of runs within which every write should lose its reply. */
+  readonly #sweepRuns: number;
   readonly #lostPerRun: number;
   /** By fault name, then by point or kind of point. Scheduling a fault counts 1, and injecting it 1 more. */
   readonly #tries = new Map<string, Map<string | Point, number>>();
@@ -96,7 +115,12 @@ export class Placer {
     this.#writes = points.filter(({ type, faults }) => type === "write" && faults.includes("lost-reply"));
     this.#waits = points.filter(({ type }) => type === "wait").sort((a, b) => b.at! - b.step.at - (a.at! - a.step.at));
     for (const [i, step] of baseline.recording.steps.entries()) this.#positions.set(step, i);
-    const wanted = (this.#writes.length + Object.keys(this.coverage).length) / (SWEEP_SHARE * search.runs);
+    this.#readSoon = writesReadSoon(baseline.recording);
+    const placeable = new Set<string>(points.flatMap(({ faults }) => faults));
+    this.#rotation = ROTATION.filter((turn) => USUAL_TURNS.includes(turn) || placeable.has(turn));
+    const losing = this.#rotation.filter((turn) => !ALONE.includes(turn));
+    this.#sweepRuns = (SWEEP_SHARE * search.runs * losing.length) / this.#rotation.length;
+    const wanted = (this.#writes.length + Object.keys(this.coverage).length) / this.#sweepRuns;
     this.#lostPerRun = Math.min(Math.ceil(wanted), LOST_REPLIES_MAX);
   }
 
@@ -118,9 +142,7 @@ export class Placer {
 
   next(seed: number): Schedule {
     const all = Array.from({ length: PROPOSALS }, () => this.#planner.next() ?? []).flat();
-    const usual = this.#search.faults.includes(STRANDED) ? APACHE_ROTATION : ROTATION;
-    const rotation = [...usual, ...OPTIONAL_CATEGORIES.filter((name) => this.#search.faults.includes(name))];
-    const turn = rotation[seed % rotation.length]!;
+    const turn = this.#rotation[seed % this.#rotation.length]!;
     const deeper = all.filter(({ schedule }) => schedule !== this.#baseline);
     if (turn === "recovery" && deeper.length > 0) return this.#extend(this.#leastTried(deeper), seed);
 
@@ -128,11 +150,14 @@ export class Placer {
       all.filter(({ fault, schedule }) => fault === name && schedule === this.#baseline);
     const chosen: Proposal[] = [];
     const possible = LONG.filter((name) => of(name).length > 0);
-    const long = possible.find((name) => name === turn) ?? possible[seed % possible.length];
+    // A usual turn must remain one that loses replies.
+    const mayLose = of("lost-reply").length > 0 && !ALONE.includes(turn);
+    const others = possible.filter((name) => !mayLose || !ALONE.includes(name));
+    const long = possible.find((name) => name === turn) ?? others[seed % others.length];
     if (long !== undefined) chosen.push(this.#leastTried(this.#preferred(long, of(long))));
     // Stale holders overlap only briefly after an outage, and another reconnect or a delay would outlast that.
-    // A reconnect or an election would also take a client away from its stranded follower.
-    const isAlone = long === STRANDED || (long === "outage" && chosen[0]!.point.type === "entry");
+    const isAlone =
+      (long !== undefined && ALONE.includes(long)) || (long === "outage" && chosen[0]!.point.type === "entry");
     const lost = isAlone ? [] : this.#lostReplies(of("lost-reply"));
     // Another election would set off the trigger that waits for the end of the outage.
     const short = SHORT.filter((name) => of(name).length > 0 && !(long === "outage" && name.startsWith("leader")));
@@ -193,6 +218,10 @@ export class Placer {
     const uses = this.#uses.get(name) ?? 0;
     this.#uses.set(name, uses + 1);
     if (name === STRANDED) return this.#preferredForStranding(uses, proposals);
+    if (name === LAGGING) {
+      const readSoon = proposals.filter(({ point }) => this.#readSoon.has(point.step));
+      return readSoon.length > 0 ? readSoon : proposals;
+    }
     const entries = proposals.filter(({ point }) => point.type === "entry");
     const prefersEntry = name === "outage" ? uses % 4 < 3 : uses % 2 === 0;
     // Earliest first, since no client waits behind the last holder.
@@ -249,7 +278,7 @@ export class Placer {
       if (!("says" in when)) continue;
       const key = `${step.owner} ${when.says}`;
       counted.set(key, (counted.get(key) ?? 0) + 1);
-      if (counted.get(key)! >= matches / (SWEEP_SHARE * this.#search.runs))
+      if (counted.get(key)! >= matches / this.#sweepRuns)
         left = left.filter(({ point }) => !`${point.step.owner} ${point.step.says}`.startsWith(key));
     }
     return chosen;
@@ -273,7 +302,7 @@ export class Placer {
     // A recovery's lines need not occur in the latest run.
     const another = schedule === this.#baseline ? this.#latest : this.#baseline.recording;
     const { when: reply, delay } = triggerOf(point, schedule.recording, another);
-    const isAtRequest = fault === "lagging-reader" && "says" in reply;
+    const isAtRequest = fault === LAGGING && "says" in reply;
     const when = isAtRequest ? requestTriggerOf(point.step, reply.says, schedule.recording) : reply;
     const retries = lost.filter(
       ({ point: { step } }) =>

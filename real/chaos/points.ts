@@ -11,6 +11,7 @@ import type { FaultPoint } from "../../sim/search/planner.ts";
 import type { Planned } from "../control/records.ts";
 import { ANY, COPY } from "../control/records.ts";
 import type { FaultName } from "./faults.ts";
+import { LAG_MAX, LAGGING } from "./faults.ts";
 import type { Step } from "./steps.ts";
 
 export interface Point extends FaultPoint {
@@ -56,6 +57,7 @@ export function pointsOf(
   span: number,
 ): { readonly points: Point[]; readonly beyond: number } {
   const containers = new Set(steps.filter(({ op }) => op === "createContainer").map(({ path }) => withWildcards(path)));
+  const shared = stepsBesideOtherSessions(steps);
   const points: Point[] = [];
   let beyond = 0;
   for (const [client, own] of byClient(steps)) {
@@ -66,7 +68,9 @@ export function pointsOf(
       writes += Number(isWrite);
       reads += Number(isRead);
       const add = (type: Point["type"], kind: string, at?: Millis): void => {
-        const faults = allowed.filter((name) => fits(name, type, step, containers));
+        const faults = allowed.filter(
+          (name) => fits(name, type, step, containers) && (name !== LAGGING || shared.has(step)),
+        );
         if (faults.length === 0) return;
         const isRequest = at === undefined && (isWrite || isRead);
         if ((isRequest ? (isWrite ? writes : reads) : Math.max(writes, reads)) > span) beyond++;
@@ -84,6 +88,25 @@ export function pointsOf(
     }
   }
   return { points, beyond };
+}
+
+/** A session sees its own writes, and all that precede its opening. So only one that is already open can miss a write. */
+function stepsBesideOtherSessions(steps: readonly Step[]): Set<Step> {
+  let open = 0;
+  return new Set(steps.filter(({ op }) => (open += Number(op === "session") - Number(op === "closeSession")) > 1));
+}
+
+/** The writes whose node or parent is read so soon afterwards that a lag could hide them. A `multi` may write any node. */
+export function writesReadSoon({ steps }: Recording): Set<Step> {
+  const nextRead = new Map<string, Millis>();
+  const writes = new Set<Step>();
+  for (const step of steps.toReversed()) {
+    const { op, path, at } = step;
+    if (READS.has(op)) nextRead.set(path, at).set("", at);
+    const paths = path === "" ? [""] : [path, path.slice(0, path.lastIndexOf("/")) || "/"];
+    if (WRITES.has(op) && paths.some((one) => (nextRead.get(one) ?? Infinity) - at <= LAG_MAX)) writes.add(step);
+  }
+  return writes;
 }
 
 /** The replies that follow a reconnect. `nameOf`: the latest fault before a step, if it was placed. */
@@ -169,7 +192,7 @@ function mayBeLost(op: string): boolean {
 function fits(name: FaultName, type: Point["type"], { op, path }: Step, containers: ReadonlySet<string>): boolean {
   if (name === "down-at-start" || type === "start") return name === "down-at-start" && type === "start";
   if (type === "wait") return FAULTS_OF_WAIT.includes(name);
-  if (name === "lagging-reader") return type === "write" && op !== "closeSession";
+  if (name === LAGGING) return type === "write" && op !== "closeSession";
   if (name === "crash" && (type === "entry" || type === "idle")) return false;
   if (name === "lost-reply") return type !== "entry" && type !== "idle" && mayBeLost(op);
   // Programs rightly give up if they cannot connect as they start.

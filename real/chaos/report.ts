@@ -5,6 +5,7 @@ import type { TestCase } from "../../sim/explore/junit.ts";
 import { plural } from "../../sim/base/text.ts";
 import { describeIncident } from "../account.ts";
 import { describePlanned } from "../control/records.ts";
+import type { ApacheNeed, Rate } from "./apache-need.ts";
 import type { Summary } from "./campaign.ts";
 import type { Outcome } from "./run.ts";
 import type { Settings } from "./schedule.ts";
@@ -25,7 +26,9 @@ export interface ReportedFailure extends FailedRun {
   readonly first: FailedRun;
   readonly withoutFaults: boolean;
   readonly replay: string;
-  readonly reproduced?: { readonly times: number; readonly of: number };
+  readonly reproduced?: Rate;
+  /** Only for the target "apache". */
+  readonly needsApache?: ApacheNeed;
 }
 
 export interface ChaosReport extends Summary {
@@ -56,9 +59,15 @@ export function describeFailure({ schedule, failure, outputs, account }: Outcome
 /** One case for all runs that passed, and one for a failure. A campaign that has not finished is an error, never a pass. */
 export function junitOf({ passed, seconds, failures, finished, error, settings, warnings }: ChaosReport): string {
   const cases: TestCase[] = [{ name: `${plural(passed, "run")} passed`, seconds }];
-  for (const { seed, invariant, what, withoutFaults, details, faults, replay, first } of failures) {
+  for (const { seed, invariant, what, withoutFaults, details, faults, replay, first, needsApache } of failures) {
     const before = first.faults.join() === faults.join() ? [] : [`Before shrinking: ${first.what}`, ...first.details];
-    const text = [...details, ...faults, `Replay: ${replay}`, ...before].join("\n");
+    const text = [
+      ...details,
+      ...faults,
+      `Replay: ${replay}`,
+      ...(needsApache ? [needsApache.text] : []),
+      ...before,
+    ].join("\n");
     cases.push({
       name: withoutFaults ? "without faults" : `seed ${seed}`,
       problem: { type: invariant, message: what, text },

@@ -236,14 +236,17 @@ class Run {
 
   #newEnsemble(): RealEnsemble {
     return new RealEnsemble(
-      scenarioOf(this.#schedule),
+      scenarioOf(this.#schedule, this.#workload.set),
       (what, server) => {
         // Some faults, such as corrupt packets, make a server exit.
         if (this.#injector.struck.length > 0) this.#ensemble.world.host(server).startLater(RESTART_MICROS);
         else this.#abort.abort(new Refusal(what));
       },
       this.#setup.launch,
-      { onError: ({ message }) => this.#abort.abort(new Refusal(message)) },
+      {
+        likeApache: this.#schedule.target === "apache",
+        onError: ({ message }) => this.#abort.abort(new Refusal(message)),
+      },
     );
   }
 
@@ -265,8 +268,8 @@ class Run {
       VIVARIUM_RUN_DIR: this.#shared,
     };
     await commands.addClients(all, this.#workload.port);
-    this.#recorder = new Recorder(injector, scenarioOf(schedule), schedule);
-    spreadOverFollowers(injector, schedule.faults);
+    this.#recorder = new Recorder(injector, scenarioOf(schedule, this.#workload.set), schedule);
+    spreadOverFollowers(injector, schedule);
     const timed = schedule.faults.filter(({ when }) => "at" in when);
     for (const planned of schedule.faults) if (!timed.includes(planned)) injector.arm(planned);
     injector.sessions.onConnected = (client) => {

@@ -7,8 +7,10 @@ import { FAULTS_MAX, plannedSchema } from "../control/records.ts";
 import { readJsonText } from "../../net/system/large-file.ts";
 import { parseJson } from "../../sim/base/json.ts";
 import type { Schema } from "../../sim/base/schema.ts";
-import { atMost, exactly, flag, natural, plain, read } from "../../sim/base/schema.ts";
+import { atMost, exactly, flag, natural, oneOf, plain, read } from "../../sim/base/schema.ts";
 import { Refusal } from "./refusal.ts";
+
+export const TARGETS = ["apache", "vivarium"] as const;
 
 export interface Settings {
   readonly seed: number;
@@ -24,16 +26,26 @@ export interface Settings {
   readonly duration?: number;
   /** How often the servers remove empty containers. Absent: every minute, as in Apache. */
   readonly containerCheck?: Millis;
-  /** The servers are Apache ZooKeeper's. */
+  /** Whose guarantees the servers give. */
+  readonly target: (typeof TARGETS)[number];
+  /** The servers are Apache ZooKeeper's. Their target is "apache". */
   readonly apache?: boolean;
 }
-export type NumericSetting = Exclude<keyof Settings, "apache">;
+export type NumericSetting = Exclude<keyof Settings, "apache" | "target">;
 export interface Schedule extends Settings {
   readonly faults: readonly Planned[];
 }
 
 export const CLIENTS_MAX = 32;
-export const DEFAULTS: Settings = { seed: 1, servers: 3, clients: 1, sessionTimeout: 2000, grace: 1000, timeout: 60 };
+export const DEFAULTS: Settings = {
+  seed: 1,
+  servers: 3,
+  clients: 1,
+  sessionTimeout: 2000,
+  grace: 1000,
+  timeout: 60,
+  target: "apache",
+};
 export const RANGES: Readonly<Record<NumericSetting, readonly [number, number]>> = {
   seed: [0, Number.MAX_SAFE_INTEGER],
   servers: [1, 7],
@@ -65,6 +77,7 @@ const FILE = exactly({
   timeout: setting("timeout"),
   duration: v.exactOptional(inRange("duration")),
   containerCheck: v.exactOptional(inRange("containerCheck")),
+  target: v.exactOptional(oneOf(TARGETS)),
   apache: v.exactOptional(flag),
   faults: v.pipe(
     v.array(v.unknown(), "expected a list"),
@@ -72,12 +85,21 @@ const FILE = exactly({
   ),
 });
 
+/** Every release has written these keys to the schedule of a failure. */
+const SAVED_KEYS = ["version", "seed", "servers", "clients", "sessionTimeout", "grace", "timeout"];
+
+export interface ScheduleFile {
+  readonly schedule: Schedule;
+  /** `chaos` has saved it with a failure, so nobody has chosen each of its faults. */
+  readonly isSaved: boolean;
+}
+
 export function numbered(prefix: "server" | "client", length: number): string[] {
   return Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
 }
 
 /** `given` overrides the file's settings. `others`: the number of additional commands. Throws a {@link Refusal}. */
-export function readSchedule(file: string, given: Partial<Settings>, others: number = 0): Schedule {
+export function readSchedule(file: string, given: Partial<Settings>, others: number = 0): ScheduleFile {
   const refuse = (complaint: string): Error => new Refusal(`schedule ${file}: ${complaint}`);
   let input: unknown;
   try {
@@ -90,7 +112,12 @@ export function readSchedule(file: string, given: Partial<Settings>, others: num
     throw refuse(`${error instanceof SyntaxError ? "not JSON: " : ""}${(error as Error).message}`);
   }
   const { version: _version, ...stored } = read(FILE, Array.isArray(input) ? { faults: input } : input, refuse);
-  const settings = { ...stored, ...given };
+  if (stored.apache && stored.target === "vivarium")
+    throw refuse('"apache" runs Apache\'s servers, which cannot have the target "vivarium"; remove one of the two');
+  const { apache = false, ...merged } = { ...stored, ...given };
+  const isApache = apache && given.target !== "vivarium";
+  // Schedules from before there were targets ran with Vivarium's guarantees.
+  const settings: Settings = isApache ? { ...merged, target: "apache", apache } : { target: "vivarium", ...merged };
   const clients = numbered("client", settings.clients + others);
   const planned = plannedSchema({
     servers: numbered("server", settings.servers),
@@ -98,11 +125,16 @@ export function readSchedule(file: string, given: Partial<Settings>, others: num
     processes: clients,
     apache: settings.apache,
   });
-  return { ...settings, ...read(v.object({ faults: v.array(planned) }), settings, refuse) };
+  return {
+    schedule: { ...settings, ...read(v.object({ faults: v.array(planned) }), stored, refuse) },
+    isSaved: SAVED_KEYS.every((key) => key in (input as object)),
+  };
 }
 
 export function formatSchedule({ faults, ...settings }: Schedule): string {
-  const head = Object.entries({ version: VERSION, ...settings }).map(([key, value]) => `  "${key}": ${value},\n`);
+  const head = Object.entries({ version: VERSION, ...settings }).map(
+    ([key, value]) => `  "${key}": ${JSON.stringify(value)},\n`,
+  );
   const lines = faults.map((one) => `\n    ${JSON.stringify(one, plain)}`);
   return `{\n${head.join("")}  "faults": [${lines.join(",")}\n  ]\n}\n`;
 }

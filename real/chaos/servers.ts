@@ -1,4 +1,7 @@
-/** How the servers of a chaos run are configured and launched: Vivarium's, or with `apache`, Apache ZooKeeper's. */
+/**
+ * How the servers of a chaos run are configured and launched: Vivarium's, with the guarantees of the `target`, or with
+ * `apache`, Apache ZooKeeper's.
+ */
 import type { Millis } from "../../core/actor.ts";
 import { findRow } from "../../net/config/apply.ts";
 import { isFlagOnlyKey, systemProperties, withoutPrefix } from "../../net/config/system-properties.ts";
@@ -30,16 +33,25 @@ export function tickOf({ sessionTimeout, apache }: Settings): Millis {
   return apache ? Math.max(tick, APACHE_TICK_MIN) : tick;
 }
 
-export function scenarioOf(settings: Settings): Scenario {
-  const { seed, servers, sessionTimeout, apache } = settings;
+/** `set`: the lines of `--set`. */
+export function scenarioOf(settings: Settings, set: readonly string[] = []): Scenario {
+  const { seed, servers, target, sessionTimeout } = settings;
   const tickTime = tickOf(settings);
   const config = { tickTime, minSessionTimeout: sessionTimeout, maxSessionTimeout: sessionTimeout };
-  const syncLimit = Math.ceil((APACHE_SYNC_LIMIT * sessionTimeout) / tickTime);
-  const limits = apache && { ensemble: { syncLimit, initLimit: 2 * syncLimit } };
+  const ticks = Math.ceil((APACHE_SYNC_LIMIT * sessionTimeout) / tickTime);
+  // A server prefers the scenario's settings to those of its zoo.cfg.
+  const [syncLimit = ticks, initLimit = 2 * ticks] = [numberIn(set, "syncLimit"), numberIn(set, "initLimit")];
+  const limits = target === "apache" && { ensemble: { syncLimit, initLimit } };
   const adapted = withDefaults(scenario({ name: "chaos", seed, voters: servers, config, ...limits }));
   // These servers keep their own default, or the value of a `--set`.
   const { emptyStartNeedsAllVoters: _, ...ensemble } = adapted.ensemble;
   return { ...adapted, ensemble };
+}
+
+function numberIn(set: readonly string[], key: string): number | undefined {
+  const line = set.map(withoutPrefix).findLast((one) => one.startsWith(`${key}=`));
+  // `checkServerConfig` refuses a value that is no number.
+  return line === undefined ? undefined : Number(line.slice(key.length + 1));
 }
 
 /** Throws a {@link Refusal} for a `--set` that would break the run or have no effect. */

@@ -1,9 +1,9 @@
 /** Reads the accounts of a campaign's runs, and says which bugs they could not have found. */
 import type { Millis } from "../../core/actor.ts";
 import { cite } from "../../core/base/manual.ts";
-import { lagsReaders, STRAND_SERVERS_MIN } from "../control/records.ts";
+import { lagsReaders } from "../control/records.ts";
 import type { Category } from "./faults.ts";
-import { STRANDED } from "./faults.ts";
+import { LAGGING, lackFor, STRANDED } from "./faults.ts";
 import { withWildcards } from "./points.ts";
 import type { Outcome } from "./run.ts";
 import type { Settings } from "./schedule.ts";
@@ -100,14 +100,12 @@ export class Untested {
     if (unknown.length > 0)
       yield `no holder of ${namesOf(unknown)} outlived its session. That shows its handling of an expiry only if its work would have taken ${2 * this.#settings.sessionTimeout} ms.`;
     if (!this.#hasLagged && this.#wasSpread)
-      yield `clients used different servers, but no reader's server lagged, so a read that lacks a sync would pass too. ${this.#toTry("lagging-reader")}`;
-    else if (!this.#hasLagged && this.#placed.includes("lagging-reader"))
-      yield "lagging-reader needs a writer and a reader that are connected to different servers at the same time, and no run had them.";
-    if (this.#settings.apache && !this.#wasStranded) {
-      const advice =
-        this.#settings.servers < STRAND_SERVERS_MIN
-          ? `That needs ${STRAND_SERVERS_MIN} servers.`
-          : this.#toTry(STRANDED);
+      yield `clients used different servers, but no reader's server lagged, so a read that lacks a sync would pass too. ${this.#toTry(LAGGING)}`;
+    else if (!this.#hasLagged && this.#placed.includes(LAGGING))
+      yield "no reader's server lagged. That needs a writer and a reader with sessions on different servers at the same time, and no run had them.";
+    if (this.#settings.target === "apache" && !this.#wasStranded) {
+      const lack = lackFor(STRANDED, this.#settings);
+      const advice = lack === undefined ? this.#toTry(STRANDED) : `That needs ${lack}.`;
       yield `no client's follower was cut off from the other servers, so a holder that stops only on a disconnect would pass too. ${advice}`;
     }
     if (!this.#wasKilled)

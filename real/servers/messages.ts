@@ -20,6 +20,8 @@ export interface StartOptions {
   readonly config: Scenario["config"];
   readonly ensemble: Scenario["ensemble"];
   readonly points: readonly Point[];
+  /** The server gives only Apache's guarantees. */
+  readonly likeApache: boolean;
   /** Another server's id to use instead of its own, as after an operator's mistake. */
   readonly alias?: number;
 }

@@ -1,14 +1,17 @@
 /** Runs a server in the foreground until a signal stops it. This is the body of `vivarium serve`. */
 import v8 from "node:v8";
 import type { Facts } from "../../core/actor.ts";
+import type { Bugs } from "../../core/mutants.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { withFullDiskAdvice } from "../../net/data/free-space.ts";
 import { neverWaitForTerminal } from "../../net/logging/log-output.ts";
 import { createLogger, loggingFacts, standardOutput } from "../../net/logging/logger.ts";
 import type { Logger, LogLevel } from "../../net/logging/logger.ts";
-import { startServer } from "../../net/server.ts";
-import type { RunningServer } from "../../net/server.ts";
+import { factsOf } from "../../net/logging/plain-logger.ts";
+import type { RunningServer } from "../../net/start-configured.ts";
+import { startConfigured } from "../../net/start-configured.ts";
 import { ExitCode, StartError } from "../../net/system/start-error.ts";
+import { asStartError } from "../../net/system/system-error.ts";
 import { HAS_TERMINAL, isEcho } from "./signals.ts";
 import { report, stopWithParent } from "./supervision.ts";
 import { escapeLine, formatComplaint } from "../../core/base/printable.ts";
@@ -18,6 +21,8 @@ export interface ServeOptions {
   readonly supervised: boolean;
   /** Wraps the listener that logs the server's protocol events (`Facts`), to send them elsewhere too. */
   readonly listening: (logging: Facts) => Facts;
+  /** Apache's weaker behaviours, for the servers of `vivarium chaos`. */
+  readonly planted?: Bugs | undefined;
 }
 
 /** How long a process whose server has ended waits for the reader of its log. */
@@ -36,7 +41,10 @@ export async function serve(configure: () => ServeConfig, options: ServeOptions)
   stopOnSignals(() => running, logger);
   try {
     const config = configure();
-    const server = await startServer(config, { facts: options.listening(loggingFacts(logger)) });
+    const facts = factsOf(undefined, options.listening(loggingFacts(logger)));
+    const server = await startConfigured(config, facts, options.planted).catch((error: unknown) => {
+      throw asStartError(error, "the server cannot start", ExitCode.unexpected);
+    });
     running = server;
     if (options.supervised) report({ kind: "started", clientPort: server.clientPort, adminPort: server.adminPort });
     printBanner(config, server, logger);

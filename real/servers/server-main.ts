@@ -8,6 +8,7 @@ import "../../core/server/peer/peer.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readConfigFile } from "../../net/config/file.ts";
 import type { LogLevel } from "../../net/logging/logger.ts";
+import { LIKE_APACHE } from "../../sim/ensemble/apache.ts";
 import { observerOf } from "../../sim/faults/fact-listener.ts";
 import { HostFacts, observersOf } from "../../sim/world/host/observer.ts";
 import { serve } from "./serve.ts";
@@ -21,6 +22,7 @@ const env = process.argv[3] === "flags" ? { SERVER_JVMFLAGS: process.env["SERVER
 process.exitCode = await serve(() => withSettings(readConfigFile(startOptions.configFile, { env })), {
   logLevel: process.argv[2] as LogLevel,
   supervised: true,
+  planted: startOptions.likeApache ? LIKE_APACHE : undefined,
   listening: (logging) => {
     const log: Observer = { onLog: (_host, ...line) => logging.log(...line) };
     return new HostFacts(startOptions.name, observersOf(log, observerOf(parent), parent.reports));

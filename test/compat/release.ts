@@ -162,7 +162,9 @@ export class Release {
   }
 
   expectScheduleReads(): void {
-    const schedule = readSchedule(this.path("chaos-schedule.json"), {});
+    const { schedule, isSaved } = readSchedule(this.path("chaos-schedule.json"), {});
+    const { apache, target = apache ? "apache" : "vivarium" } = JSON.parse(this.read("chaos-schedule.json"));
+    expect([schedule.target, isSaved]).toEqual([target, true]);
     expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(this.read("chaos-schedule.json")));
   }
 }

@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vi
 import { Code } from "../../core/protocol/codes.ts";
 import { OPEN_ACL_UNSAFE } from "../../core/protocol/data.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
-import { APACHE_BEHAVIOURS } from "../../testing/backend/apache.ts";
+import { APACHE_BEHAVIOURS } from "../../sim/ensemble/apache.ts";
 import { sized } from "../support/size.ts";
 import { until } from "../support/until.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";

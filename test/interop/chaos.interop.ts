@@ -11,7 +11,7 @@ import { removeDirectory, run, temporaryDirectory } from "./support/processes.ts
 import { apacheRelease } from "./support/servers.ts";
 import { fullOnly, fullTest, sample, sized } from "../support/size.ts";
 
-/** Also the repeats of a failure. Five seeds have each long fault once. */
+/** Also the repeats of a failure. Five seeds have most long faults once. */
 const RUNS = Number(process.env["CHAOS_RUNS"] ?? sized(3, 5));
 const timeout = 600_000;
 const JARS = ["zookeeper", "curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-nop"];
@@ -112,23 +112,48 @@ test.concurrent.each([
   },
 );
 
-// Clients pick their servers at random, so the default runs miss the reader's follower once in 100,000 campaigns.
-fullTest.concurrent("chaos finds a stale read of kazoo, and its twin with sync passes", { timeout }, async () => {
-  const options = ["--faults", "lagging-reader", "--repeat", "0", "--out", path.join(directory, "stale")];
-  const chaos = (version: string) =>
-    run(process.execPath, [COMMAND, "chaos", ...options, "--", ...pytest("test_stale_read.py"), version], {
-      env,
-      timeout,
+fullTest.concurrent(
+  "by default, chaos finds a stale read of kazoo, and its twin with a write passes",
+  { timeout },
+  async () => {
+    const options = ["--shrink-seconds", "0", "--repeat", "0", "--out", path.join(directory, "stale")];
+    const chaos = (version: string) =>
+      run(process.execPath, [COMMAND, "chaos", ...options, "--", ...pytest("test_stale_read.py"), version], {
+        env,
+        timeout,
+      });
+    expect(await chaos("naive")).toMatchObject({
+      code: 1,
+      output: expect.stringContaining("the worker has missed a job"),
     });
-  expect(await chaos("naive")).toMatchObject({
-    code: 1,
-    output: expect.stringContaining("the worker has missed a job"),
-  });
-  expect(await chaos("correct")).toMatchObject({
-    code: 0,
-    output: expect.stringMatching(/Faults struck: \d+ lagging-reader/),
-  });
-});
+    expect(await chaos("correct")).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(/Faults struck: .*\d+ lagging-reader/),
+    });
+  },
+);
+
+fullTest.concurrent(
+  "by default, chaos finds two holders of a lock that stops only on a disconnect",
+  { timeout },
+  async () => {
+    const options = [
+      "--clients",
+      "2",
+      "--shrink-seconds",
+      "0",
+      "--repeat",
+      "0",
+      "--out",
+      path.join(directory, "lease"),
+    ];
+    const words = [COMMAND, "chaos", ...options, "--", ...pytest("test_lock.py"), "until_disconnected"];
+    expect(await run(process.execPath, words, { env, timeout })).toEqual({
+      code: 1,
+      output: expect.stringMatching(/FAILED .*struck: 1 stranded-follower[^]*are both in "report"/),
+    });
+  },
+);
 
 fullTest.concurrent(
   "chaos finds two Curator LeaderLatch leaders after an outage (CURATOR-696)",

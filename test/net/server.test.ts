@@ -9,6 +9,7 @@ import { NO_FACTS } from "../../core/actor.ts";
 import type { Facts } from "../../core/actor.ts";
 import { connect } from "../../net/client/client.ts";
 import { startServer, StartError } from "../../net/server.ts";
+import { LIKE_APACHE } from "../../sim/ensemble/apache.ts";
 import type { RunningServer, Settings } from "../../net/server.ts";
 import { has } from "../support/features.ts";
 import { certificate, Site } from "./site.ts";
@@ -149,4 +150,9 @@ test("data that cannot be recovered rejects the start with ZooKeeper's exit code
   await expect(broken).rejects.toBeInstanceOf(StartError);
   await expect(broken).rejects.toMatchObject({ exitCode: 3 });
   await expect(broken).rejects.toThrow(`${dataDir}/version-2/snapshot.5`);
+});
+
+test("startServer takes no planted bugs, which only the servers of vivarium chaos get", async () => {
+  const settings = { clientPort: 0, dataDir: "unused" };
+  await expect(startServer(settings, { planted: LIKE_APACHE })).rejects.toThrow('"planted"');
 });

@@ -1,7 +1,7 @@
 /** Finds out which of Apache's behaviours a failure needs, by repeating its run without them, and words the remedies. */
 import { isolate } from "../../sim/faults/records.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
-import { APACHE_BEHAVIOURS } from "../backend/apache.ts";
+import { APACHE_BEHAVIOURS } from "../../sim/ensemble/apache.ts";
 import type { Body, Outcome } from "../run/run.ts";
 import { runOnce } from "../run/run.ts";
 import { resized } from "../search/nearby.ts";

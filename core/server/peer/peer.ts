@@ -43,7 +43,7 @@ import type { Audit } from "../../verify.ts";
 export interface PeerOptions {
   /** Planted bugs: see mutants.ts. */
   readonly mutants?: Mutants;
-  /** @internal The flags themselves, for the testing kit. */
+  /** @internal The flags themselves, for the testing kit and `vivarium chaos`. */
   readonly planted?: Bugs;
 }
 

@@ -12,7 +12,9 @@ test.each([
   ["--apache", "nowhere", "VIVARIUM_APACHE has to name the directory of an unpacked release"],
   ["--schedule saved.json", "release", "Apache's servers need java"],
   ["--apache --session-timeout 1999", "release", "--session-timeout of 2000 ms or more"],
-  ["--faults stranded-follower", "release", "needs --apache"],
+  ["--target vivarium --faults stranded-follower", "release", "needs Apache's guarantees"],
+  ["--target vivarium --apache", "release", "give only one"],
+  ["--servers 1 --faults lagging-reader", "release", "2 servers or more"],
   ["--apache --servers 2 --faults stranded-follower", "release", "3 servers or more"],
 ])("chaos %s with Apache in %s and no Java is refused: %s", async (options, release, reason) => {
   mkdirSync(path.join(cwd, "release", "lib"), { recursive: true });

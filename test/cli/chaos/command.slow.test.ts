@@ -6,10 +6,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { TestContext } from "vitest";
 import { expect, test } from "vitest";
 import { connect } from "../../../net/connect.ts";
+import { DEFAULTS, formatSchedule } from "../../../real/chaos/schedule.ts";
+import { directoryForFile } from "../../support/file-directory.ts";
 import { freePort, Process } from "../../interop/support/processes.ts";
 import { CLIENT, CONNECT, invoke, isRunning } from "./invoke.ts";
 import { fullOnly, fullTest, sample } from "../../support/size.ts";
 
+const directory = directoryForFile("vivarium-schedules-");
 const JAAS = path.join(import.meta.dirname, "jaas.conf");
 
 /** Runs chaos with a schedule, on a script that has already opened a session. */
@@ -201,7 +204,7 @@ fullTest.concurrent("chaos: a pause spares unrelated processes, and is not count
   for (const began = performance.now(); performance.now() - began < 1500;) await zk.exists("/").then(() => sleep(50));
   await zk.sync("/");
   writeFileSync(run.file("done"), "");
-  expect(await run.ends(0)).toMatch(
+  expect(await run.ends(2)).toMatch(
     /no effect: .*paused[^]*Faults struck: none[^]*pause does not count[^]*was not ended/,
   );
   expect(stranger.code).toBeUndefined();
@@ -330,8 +333,27 @@ test.concurrent("chaos: a failing fault schedule is saved, shrunk and run again"
   expect(run.saved("run.html")).not.toContain("</script><b>");
 });
 
-fullTest.concurrent("chaos: a scheduled fault whose trigger never fired is reported", async (t) => {
-  expect(await start(t, CLIENT, "", [LOST_REPLY]).ends(0)).toMatch(/never struck: as client1's 1st write[^]*Warning/);
+const SLOW = { when: { at: 0 }, fault: { kind: "slow", from: "servers", to: "client1", by: 1, lasts: 100 } };
+
+test.concurrent("chaos: a written schedule does not pass if one of its faults never struck", async (t) => {
+  const run = start(t, CLIENT, `await zk.exists("/"); await sleep(100)`, [SLOW, LOST_REPLY]);
+  expect(await run.ends(2)).toMatch(/never struck: as client1's 1st write[^]*no verdict: 1 fault .*faults\.1 /);
+  expect(run.read("out", "junit.xml")).toMatch(/errors="1"[^]*faults\.1 /);
+});
+
+test.concurrent.for([
+  { faults: [SLOW, LOST_REPLY], code: 0 },
+  { faults: [LOST_REPLY], code: 2 },
+])("chaos: a saved schedule needs one fault that struck (exit code $code)", async ({ faults, code }, t) => {
+  const file = path.join(directory, `saved-${code}.json`);
+  writeFileSync(file, formatSchedule({ ...DEFAULTS, faults }));
+  const output = await start(t, ["--schedule", file, ...CLIENT], `await zk.exists("/"); await sleep(100)`).ends(code);
+  expect(output.includes("no fault struck")).toBe(code === 2);
+});
+
+fullTest.concurrent("chaos: a campaign does not pass if none of its faults struck", async (t) => {
+  const run = invoke(t, ["--faults", "container-removal", "--runs", "1", ...CLIENT], CONNECT);
+  expect(await run.ends(2)).toContain("no fault struck");
 });
 
 const PAUSE = `await api("/strike", { kind: "pause", host: client, lasts: "forever" })`;

@@ -23,7 +23,12 @@ const STALL = `
 
 test.concurrent("chaos: a run that fails after an election without a fault is repeated, and kept", async (t) => {
   const script = `${CONNECT} if (!fs.existsSync("stalled")) { fs.writeFileSync("stalled", ""); ${STALL} }`;
-  const run = invoke(t, flags("--servers 3 --session-timeout 4000 --faults latency --runs 1"), script);
+  // With Apache's syncLimit, the command would end before the election.
+  const run = invoke(
+    t,
+    flags("--target vivarium --servers 3 --session-timeout 4000 --faults latency --runs 1"),
+    script,
+  );
   const [, directory] = /Warning: .*was repeated.*attempt is in (\S+)\./.exec(await run.ends(0))!;
   expect(run.read(directory, "client1.log")).toContain("the write failed");
   const [{ incidents }] = JSON.parse(run.read("out", "report.json")).accounts;
@@ -84,7 +89,7 @@ fullTest.concurrent("chaos: crash restarts a command while its old session still
 
 fullTest.concurrent("chaos: down-at-start keeps a command from its first session, and ends that note", async (t) => {
   const script = `while (!(await session().catch(() => {})));`;
-  const run = invoke(t, flags("--faults down-at-start --runs 1 --session-timeout 2000"), script);
+  const run = invoke(t, flags("--target vivarium --faults down-at-start --runs 1 --session-timeout 2000"), script);
   expect(await run.ends(0)).toContain("Faults struck: 1 down-at-start.");
   expect(JSON.parse(run.read("out", "report.json")).notes).toEqual([expect.stringContaining("--faults crash")]);
 });
@@ -109,6 +114,15 @@ test.concurrent("chaos: lagging-reader finds a stale read, whose fix passes the 
   );
   expect(output).toContain("Faults struck: 1 lagging-reader.");
   expect(output).not.toContain("--faults lagging-reader");
+});
+
+test.concurrent("chaos: by default, the first lag finds a stale read, whichever server the sessions dial", async (t) => {
+  const script = `
+    const [writer, reader] = [await connect(ZOOKEEPER_HOSTS.split(",")[0]), await connect(ZOOKEEPER_HOSTS.split(",")[0])];
+    await writer.create("/job");
+    if (!(await reader.exists("/job"))) console.log("a stale read", process.exitCode = 1);`;
+  const output = await invoke(t, flags("--servers 3 --seed 5 --runs 1"), script).ends(1);
+  expect(output).toMatch(/FAILED.*1 lagging-reader[^]*a stale read/);
 });
 
 test.concurrent("chaos: a pass in which clients used different servers names lagging-reader as untested", async (t) => {

@@ -74,6 +74,7 @@ const letters = (prng: Prng, from: string) => Array.from({ length: 12 }, () => f
 test.each([
   ["numbered", suite((i) => `/test${i}`)],
   ["shared", suite(() => "/app")],
+  ["a second session and numbered", (prng) => [SESSION, ...suite((i) => `/test${i}`)(prng)]],
   ["hexadecimal", suite((_, prng) => `/t-${letters(prng, "0123456789abcdef")}`)],
   ["random", suite((_, prng) => `/${letters(prng, "ghijklmnopqrstuvwxyz")}`)],
 ])("within 20 runs, each of 11 tests loses the reply to its sequential create, with %s paths", (_name, program) => {
@@ -104,6 +105,7 @@ test("--span N injects faults only among the first N writes, and counts the inje
 });
 
 const LOCK: Program = () => [
+  SESSION,
   SESSION,
   reply("createContainer /lock"),
   reply("create2 /lock/_c_0f8fad5b-d9cb-469f-a165-70867728950e-lock-"),
@@ -137,8 +139,31 @@ test.each(CATEGORIES)("--faults %s injects that fault in every run, and no other
   }
 });
 
+test.each([1, 2, 3])("a lag has its run to itself, at a write that another session may read (seed %i)", (seed) => {
+  const unread = Array.from({ length: 30 }, (_, i) => reply(`create /other/${"x".repeat(i + 1)}`));
+  const program = () => [
+    SESSION,
+    reply("create /jobs"),
+    SESSION,
+    ...unread,
+    reply("create /jobs/a"),
+    reply("getChildren /jobs"),
+  ];
+  const lagged = search(program, { seed }).schedules.filter(({ faults }) =>
+    faults.some(({ fault }) => fault.to === "readers"),
+  );
+  expect(new Set(lagged.map((schedule) => schedule.seed % 2)).size).toBe(2);
+  for (const { faults } of lagged) expect(faults).toMatchObject([{ when: { says: "create /jobs/a", nth: 1 } }]);
+});
+
+test("no run is spent on a lag if the command never has two sessions at once", () => {
+  const result = search(suite(() => "/app"));
+  expect(categoriesOf(result)).not.toContain("lagging-reader");
+  expect(result.schedules.filter(({ faults }) => faults.length === 0)).toEqual([]);
+});
+
 test("an outage starts while a lock is held, outlasts the session timeout, and delays clients' return", () => {
-  const faults = search(LOCK).schedules[1]!.faults;
+  const faults = search(LOCK).schedules[2]!.faults;
   expect(faults).toEqual([
     {
       when: { process: "any", nth: 1, logs: "enters work" },
@@ -223,7 +248,7 @@ test.each([1, 2, 3])("whichever copy waits on a watch loses its session there, a
   const when = { says: "exists /lock:", to: "copy", nth: 1 };
   expect(all).toContainEqual({ when, delay: 80, fault: { kind: "expire", host: "copy" } });
   const clients = ["client1", "client2"];
-  const schema = plannedSchema({ servers: ["server1"], clients, processes: clients });
+  const schema = plannedSchema({ servers: ["server1", "server2", "server3"], clients, processes: clients });
   const parse = (planned) => read(schema, planned, (complaint) => new Error(complaint));
   expect(all.map(parse)).toEqual(all);
   expect(() => parse({ when: { at: 0 }, fault: { kind: "expire", host: "copy" } })).toThrow('not "copy"');
@@ -243,7 +268,7 @@ test.each([1, 2, 5])(
   "from seed %i, chaos strands the first holder's follower in four runs, with no other fault",
   (seed) => {
     const lock = () => [SESSION, reply("create /lock"), "enters report", reply("setData /report"), "enters report"];
-    const { schedules } = search(lock, { seed, runs: 4, faults: [...DEFAULT_CATEGORIES, "stranded-follower"] });
+    const { schedules } = search(lock, { seed, runs: 4 });
     expect(schedules.map(({ faults }) => faults)).toContainEqual([
       {
         when: { process: "any", nth: 1, logs: "enters report" },

@@ -7,16 +7,36 @@ import { directoryForFile } from "../../support/file-directory.ts";
 
 const directory = directoryForFile("vivarium-schedule-");
 
-function read(text: string | Buffer, given = {}, others = 0) {
+function readFile(text: string | Buffer, given = {}, others = 0) {
   writeFileSync(path.join(directory, "s.json"), text);
   return readSchedule(path.join(directory, "s.json"), given, others);
 }
+const read = (...args: Parameters<typeof readFile>) => readFile(...args).schedule;
 const one = (fault: unknown, when: unknown = { at: 0 }) => JSON.stringify([{ when, fault }]);
 
 test("a schedule file without containerCheck or duration gets Apache's container interval and no duration", () => {
-  expect(read('{ "version": 1, "faults": [] }')).toEqual({ ...DEFAULTS, faults: [] });
+  expect(read('{ "version": 1, "faults": [] }')).toEqual({ ...DEFAULTS, target: "vivarium", faults: [] });
   const schedule = { ...DEFAULTS, duration: 5, containerCheck: 20, faults: [] };
   expect(read(formatSchedule(schedule))).toEqual(schedule);
+});
+
+test.each([
+  [{}, {}, "vivarium", undefined],
+  [{}, { target: "apache" }, "apache", undefined],
+  [{ target: "apache" }, {}, "apache", undefined],
+  [{ target: "apache" }, { target: "vivarium" }, "vivarium", undefined],
+  [{ apache: true }, {}, "apache", true],
+  [{ apache: true }, { target: "vivarium" }, "vivarium", undefined],
+  [{ target: "vivarium" }, { apache: true }, "apache", true],
+])("a schedule file with %j and the options %j has the target %s", (stored, given, target, apache) => {
+  const schedule = read(JSON.stringify({ ...stored, faults: [] }), given);
+  expect([schedule.target, schedule.apache]).toEqual([target, apache]);
+  expect(read(formatSchedule(schedule))).toEqual(schedule);
+});
+
+test("a saved schedule is told from a written one", () => {
+  const texts = [formatSchedule({ ...DEFAULTS, faults: [] }), '{ "version": 1, "clients": 2, "faults": [] }', "[]"];
+  expect(texts.map((text) => readFile(text).isSaved)).toEqual([true, false, false]);
 });
 
 test("a fault in a schedule file may target a service that --with starts", () => {
@@ -35,6 +55,8 @@ test.each([
   ["{", "not JSON: line 1"],
   ["{}", "faults: is missing"],
   ['{"version": 2, "faults": []}', "reads version 1"],
+  ['{"target": "java", "faults": []}', "target: expected one of"],
+  ['{"target": "vivarium", "apache": true, "faults": []}', "remove one of the two"],
   ['{"clients": 0, "faults": []}', "clients: expected 1 or more"],
   ['{"duration": 0, "faults": []}', "duration: expected 1 or more"],
   [one(null), "faults.0.fault: expected a fault"],

@@ -4,12 +4,18 @@ import { DEFAULTS } from "../../../real/chaos/schedule.ts";
 import { scenarioOf, serverSetupOf } from "../../../real/chaos/servers.ts";
 
 test.each([
-  { apache: false, sessionTimeout: 2000, tickTime: 200, syncLimit: undefined },
+  { target: "vivarium", sessionTimeout: 2000, tickTime: 200, syncLimit: undefined },
+  { target: "apache", sessionTimeout: 2000, tickTime: 200, syncLimit: 25 },
   { apache: true, sessionTimeout: 2000, tickTime: 500, syncLimit: 10 },
   { apache: true, sessionTimeout: 20_000, tickTime: 2000, syncLimit: 25 },
 ])("chaos derives the tick and syncLimit from the session timeout: %j", ({ tickTime, syncLimit, ...settings }) => {
   const { config, ensemble } = scenarioOf({ ...DEFAULTS, ...settings });
   expect([config.tickTime, ensemble.syncLimit]).toEqual([tickTime, syncLimit]);
+});
+
+test("--set overrides Apache's limits", () => {
+  const set = ["syncLimit=3", "zookeeper.syncLimit=7", "initLimit=9"];
+  expect(scenarioOf(DEFAULTS, set).ensemble).toMatchObject({ syncLimit: 7, initLimit: 9 });
 });
 
 test.each([

@@ -1,7 +1,7 @@
 /** A client sees each behaviour of the table with `target: "apache"`, and none without it. */
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { APACHE_BEHAVIOURS } from "../../../testing/backend/apache.ts";
+import { APACHE_BEHAVIOURS } from "../../../sim/ensemble/apache.ts";
 import { simulate } from "../../../testing/index.ts";
 import { REMEDIES } from "../../../testing/report/apache-needs.ts";
 import { runOnce } from "../../../testing/run/run.ts";

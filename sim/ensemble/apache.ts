@@ -1,4 +1,4 @@
-/** What the option `target: "apache"` changes in the simulated servers. */
+/** What the target "apache" changes in Vivarium's servers, in the testing kit and in `vivarium chaos`. */
 import type { Bugs } from "../../core/mutants.ts";
 import { NO_BUGS } from "../../core/mutants.ts";
 
