@@ -22,7 +22,7 @@ export interface Mode {
   readonly breaks: string;
   /** The options of its runs. */
   readonly plan: ModePlan;
-  /** The test with naive code on top of this client. It is expected to fail. */
+  /** The test with naive code on top of this client. It is expected to fail; in mode 19, only on Apache's servers. */
   readonly naive: (client: Adapter) => ModeTest;
   /** The test with the client's own recipe, which must pass. Undefined if the client has none. */
   readonly careful: (client: Adapter) => ModeTest | undefined;

@@ -1,16 +1,22 @@
 /** Every failure mode, with a few seeds: `vivarium torture --seeds 10000` tries many. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Adapter } from "../../torture/index.ts";
 import { MODES, torture, VIVARIUM } from "../../torture/index.ts";
+
+const STALE_SYNC = 19;
 
 test.each(MODES)("failure mode $number ($title) breaks a naive client", async (mode) => {
   const failure = await torture(mode, mode.naive(VIVARIUM), { first: 1, count: 100 });
   expect(failure?.violation.property).toBe(mode.breaks);
+  // Without `needsApache`, the failure has recurred with Vivarium's guarantees.
+  expect(failure?.needsApache).toEqual(mode.number === STALE_SYNC ? expect.stringContaining("stale sync:") : undefined);
 });
 
-test.each(MODES)("failure mode $number ($title) does not break Vivarium's client", async (mode) => {
-  const failure = await torture(mode, mode.careful(VIVARIUM)!, { first: 1, count: 5 });
-  expect(failure).toBe(undefined);
+describe.each(["apache", "vivarium"])("with the target %s", (target) => {
+  test.each(MODES)("failure mode $number ($title) does not break Vivarium's client", async (mode) => {
+    const failure = await torture(mode, mode.careful(VIVARIUM)!, { first: 1, count: 5, target });
+    expect(failure).toBe(undefined);
+  });
 });
 
 // Version 1.1.3 has no recipes, so eleven modes apply. It fails these:

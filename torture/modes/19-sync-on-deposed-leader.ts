@@ -18,8 +18,7 @@ export const syncOnDeposedLeader: Mode = mode({
   reported: "ZOOKEEPER-1675, jepsen#399",
   whose: "user", // The application must handle it, not the client library.
   breaks: READ_IS_CURRENT,
-  plan: { answersUnconfirmed: true }, // Apache's leader does that.
-  naive: (client): Reading => ({ client, read: afterSync }), // Must violate the property in `breaks`.
+  naive: (client): Reading => ({ client, read: afterSync }), // Must violate `breaks` on Apache's servers.
   careful: (client): Reading => ({ client, read: afterWrite }), // Must pass the same test.
   async test(world, { client, read }) {
     const old = world.leader!;

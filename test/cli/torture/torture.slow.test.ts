@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { beforeEach, expect, test } from "vitest";
 import { tryClient } from "../../../cli/torture/trial.ts";
+import type { TortureOptions } from "../../../cli/torture/command.ts";
 import { register, runTorture } from "../../../cli/torture/command.ts";
 import { MODES } from "../../../torture/index.ts";
 import { runVivarium } from "../../support/launch.ts";
@@ -16,16 +17,13 @@ beforeEach(() => {
   [out, err] = ["", ""];
 });
 
-function run(
-  numbers: readonly number[],
-  more: { readonly client?: string; readonly timeline?: true } = {},
-): Promise<number> {
+function run(numbers: readonly number[], more: Partial<TortureOptions> = {}): Promise<number> {
   const terminal = {
     print: (text: string) => void (out += `${text}\n`),
     complain: (text: string) => void (err += text),
   };
   const only = MODES.filter(({ number }) => numbers.includes(number));
-  return runTorture({ seeds: 2, from: 1, workers: 0, only, ...more }, terminal);
+  return runTorture({ seeds: 2, from: 1, workers: 0, target: "apache", only, ...more }, terminal);
 }
 
 test("torture exits with 0 if the naive client fails and Vivarium's client passes", async () => {
@@ -44,7 +42,34 @@ test("torture runs node-zookeeper-client unchanged, and finds that it misses an 
   expect(await run([3, 12], { client: OTHERS })).toBe(1);
   expect(out).toMatch(/ 3 .* no recipe\n12 .* fails, seed 1 +fails, seed 1\n/);
   expect(out).toContain('12: "session expiry is reported within two timeouts" is violated: ');
-  expect(out).toContain("--only 12 --from 1 --seeds 1 --timeline\n");
+  expect(out).not.toContain("Apache");
+  expect(out).toContain("--target apache --only 12 --from 1 --seeds 1 --timeline\n");
+});
+
+test("torture --target vivarium keeps the target in the command that repeats a failure", async () => {
+  expect(await run([12], { client: OTHERS, target: "vivarium" })).toBe(1);
+  expect(out).toContain("--target vivarium --only 12 --from 1 --seeds 1 --timeline\n");
+});
+
+test("torture finds by default a failure that needs Apache's behaviour, and its advice and command work", () => {
+  const library = new URL("../../../dist/torture/index.js", import.meta.url);
+  const file = new Site().write(
+    "adapter.mjs",
+    `import { VIVARIUM } from "${library.href}";
+    async function connect(...args) {
+      const session = await VIVARIUM.connect(...args);
+      return { ...session, set: (path) => session.sync(path) };
+    }
+    export const adapter = { name: "syncs in place of a write", recipes: {}, connect };`,
+  );
+  const torture = (...args: string[]) =>
+    runVivarium(["torture", "--client", file, "--workers", "0", "--seeds", "1", ...args]);
+  const report = /^19: .*\n +This failure needs .*\n +stale sync: .*\n.* pass (--target \w+)\.\n.* (--target .*)$/m;
+  const { status, stdout } = torture("--only", "19");
+  expect([status, stdout]).toEqual([1, expect.stringMatching(report)]);
+  const [text, advice, again] = report.exec(stdout)!;
+  expect(torture(...again.split(" ")).stdout).toContain(text);
+  expect(torture("--only", "19", ...advice.split(" ")).status).toBe(0);
 });
 
 test("torture: exits with 2 if the client has a recipe for none of the selected modes", async () => {
@@ -61,7 +86,7 @@ test("the timeline attributes requests correctly for a client whose xids start a
 
 test("torture: a worker thread reports its verdict even if the client's error cannot be cloned", async () => {
   const connect = (): Promise<never> => Promise.reject(Object.assign(new Error("no"), { cause: { retry() {} } }));
-  const verdict = await tryClient({ name: "bad", connect, recipes: {} }, 8, { seeds: 1, from: 1 });
+  const verdict = await tryClient({ name: "bad", connect, recipes: {} }, 8, { seeds: 1, from: 1, target: "apache" });
   expect(structuredClone(verdict)).toMatchObject({ careful: { seed: 1, violation: { what: "Error: no" } } });
 });
 
