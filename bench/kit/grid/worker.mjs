@@ -27,7 +27,8 @@ async function search({ cell, seed }) {
 
 /** Without advice, a test keeps its period. */
 async function advisedPeriod(options, test, faultPeriod) {
-  const { warnings } = await simulate({ ...options, faultPeriod, runs: 10 }, test);
+  // The period may end before the program's first request.
+  const { warnings } = await simulate({ ...options, faultPeriod, runs: 10, intended: ["no-request"] }, test);
   const notice = warnings.find((text) => /session.* to expire/.test(text)) ?? "";
   return Number(/Set faultPeriod: (\d+)/.exec(notice)?.[1] ?? faultPeriod);
 }

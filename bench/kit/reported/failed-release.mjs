@@ -1,20 +1,12 @@
 // A release whose delete meets a connection loss forgets the lock node, which then blocks all clients while the session lives.
 // Report: https://github.com/apache/curator/issues/1193
 import { isZooKeeperError } from "vivarium/client";
-import { control, fixed, ignore, retrying, stage, waitForTurn } from "./harness.mjs";
+import { control, createOnce, fixed, ignore, retrying, stage, waitForTurn } from "./harness.mjs";
 
 /** The id in the name finds the node again if the create's reply is lost. */
 async function acquire(zk, sleep, id) {
-  let isRetry = false;
-  const mine = await retrying(sleep, async () => {
-    if (isRetry) {
-      await zk.sync("/lock");
-      const found = (await zk.getChildren("/lock")).find((child) => child.startsWith(`${id}-`));
-      if (found) return `/lock/${found}`;
-    }
-    isRetry = true;
-    return zk.create(`/lock/${id}-`, null, { mode: "ephemeral_sequential" });
-  });
+  const find = async () => `/lock/${(await zk.getChildren("/lock")).find((child) => child.startsWith(`${id}-`))}`;
+  const mine = (await createOnce(zk, sleep, `/lock/${id}-`, "ephemeral_sequential")) ?? (await retrying(sleep, find));
   await retrying(sleep, () => waitForTurn(zk, "/lock", mine));
   return mine;
 }

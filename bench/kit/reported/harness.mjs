@@ -58,6 +58,19 @@ export async function retrying(sleep, action) {
   }
 }
 
+/**
+ * Creates an ephemeral node, at most once for each `path` in a session. Resolves with the node's path, or with undefined if
+ * an attempt without a reply has created it. A marker makes every other attempt fail, because Apache's servers can apply
+ * an unanswered write after later ones.
+ */
+export async function createOnce(zk, sleep, path, mode) {
+  const marker = `/created${path.replaceAll("/", "-")}`;
+  const attempt = () =>
+    zk.transaction().create(marker, null, { mode: "ephemeral" }).create(path, null, { mode }).commit();
+  const results = await retrying(sleep, () => attempt().catch(ignore("NODEEXISTS")));
+  return results?.[1].path;
+}
+
 export function deferred() {
   let resolve;
   return { promise: new Promise((then) => (resolve = then)), resolve };

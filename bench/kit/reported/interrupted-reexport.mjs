@@ -1,20 +1,22 @@
 // A provider notes its new settings before it registers them. After a connection loss the next attempt sees no change, and does nothing.
 // Report: https://github.com/apache/dubbo/issues/5930
 import { eventually } from "vivarium/testing";
-import { control, deferred, fixed, ignore, retrying, stage } from "./harness.mjs";
+import { control, createOnce, deferred, fixed, ignore, retrying, stage } from "./harness.mjs";
 
 /** Keeps one node below /providers, with the configured weight in its name. */
 async function stayExported(zk, sleep, name) {
   let exported;
   let path;
+  let exports = 0;
 
   async function onNotification(watch) {
     const { data: weight } = await zk.getData("/weight", { watch, encoding: "utf8" });
     if (weight === exported) return;
     exported = fixed ? undefined : weight;
     if (path) await zk.delete(path).catch(ignore("NONODE"));
-    path = `/providers/${name}-${zk.session.id}-weight=${weight}`;
-    await retrying(sleep, () => zk.create(path, null, { mode: "ephemeral" }).catch(ignore("NODEEXISTS")));
+    // No name is used twice, so a late delete cannot remove a later node.
+    path = `/providers/${name}-${zk.session.id}-${++exports}-weight=${weight}`;
+    await createOnce(zk, sleep, path, "ephemeral");
     exported = weight;
   }
 

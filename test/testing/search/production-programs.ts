@@ -46,7 +46,7 @@ export async function withStatus(zk, work) {
 }
 
 /** A reader polls every second for the writer's message, which does not pass through ZooKeeper. */
-export const readsAfterPoll = (sessionTimeout, syncs) => (world) => {
+export const readsAfterPoll = (sessionTimeout, writesFirst) => (world) => {
   let isPosted = false;
   const writer = async ({ connect, sleep }) => {
     const zk = await connect({ sessionTimeout });
@@ -59,7 +59,8 @@ export const readsAfterPoll = (sessionTimeout, syncs) => (world) => {
     const zk = await connect({ sessionTimeout });
     do await sleep(1000);
     while (!isPosted);
-    if (syncs) await zk.sync("/table");
+    // A write needs a quorum. On Apache's servers a sync does not, so a replaced leader could answer it.
+    if (writesFirst) await zk.transaction().check("/").commit();
     assert.ok(await zk.exists("/table"), "the table is missing");
     await zk.close();
   };

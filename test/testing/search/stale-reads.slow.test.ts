@@ -3,26 +3,40 @@ import { expect, test, vi } from "vitest";
 import type { Environment, World } from "../../../testing/index.ts";
 import { never, simulate } from "../../../testing/index.ts";
 import { failureOf } from "../failure.ts";
+import { ignore } from "../reported-bugs.ts";
 
 const isLost = (error: { code?: string }) => error.code === "CONNECTIONLOSS" || Promise.reject(error);
 
-/** After a lost connection, ann looks for her node to see whether the create happened. */
-const tickets = (isThere: (zk: unknown, find: () => Promise<boolean>) => Promise<boolean>) => async (world: World) => {
-  await (await world.connect()).create("/tickets");
-  const main = async ({ connect, sleep, run }: Environment) => {
-    const zk = await connect();
-    const create = () => zk.create(`/tickets/${run}-`, null, { mode: "ephemeral_sequential" });
-    const find = async () => (await zk.getChildren("/tickets")).some((name) => name.startsWith(`${run}-`));
-    while ((await create().catch(isLost)) === true && !(await isThere(zk, find)));
-    await sleep(300);
-    await zk.close();
+/**
+ * After a lost connection, ann looks for her node to see whether the create happened. With `hasMarker`, the create is in
+ * one transaction with a node of a fixed name, so it cannot succeed twice.
+ */
+const tickets =
+  (isThere: (zk: unknown, find: () => Promise<boolean>) => Promise<boolean>, hasMarker = false) =>
+  async (world: World) => {
+    await (await world.connect()).create("/tickets");
+    const main = async ({ connect, sleep, run }: Environment) => {
+      const zk = await connect();
+      const ticket = [`/tickets/${run}-`, null, { mode: "ephemeral_sequential" }] as const;
+      const createOnce = () =>
+        zk
+          .transaction()
+          .create(`/drawn-${run}`)
+          .create(...ticket)
+          .commit()
+          .catch(ignore("NODEEXISTS"));
+      const create = () => (hasMarker ? createOnce() : zk.create(...ticket));
+      const find = async () => (await zk.getChildren("/tickets")).some((name) => name.startsWith(`${run}-`));
+      while ((await create().catch(isLost)) === true && !(await isThere(zk, find)));
+      await sleep(300);
+      await zk.close();
+    };
+    world.process("ann", main, { restartAfter: 100 });
+    never(world, "two tickets", () => {
+      const starts = [...world.tree("/tickets").keys()].map((path) => path.split("-")[0]);
+      return new Set(starts).size < starts.length;
+    });
   };
-  world.process("ann", main, { restartAfter: 100 });
-  never(world, "two tickets", () => {
-    const starts = [...world.tree("/tickets").keys()].map((path) => path.split("-")[0]);
-    return new Set(starts).size < starts.length;
-  });
-};
 const afterSync = async (zk, find) => (await zk.sync("/"), find());
 
 test.each([1, 1001, 2001])(
@@ -38,7 +52,13 @@ test.each([1, 1001, 2001])(
   },
 );
 
-test("the same read after sync passes", () => simulate({ strict: true }, tickets(afterSync)));
+test("the same read after sync passes only with Vivarium's guarantees, because Apache has late writes", async () => {
+  await simulate({ target: "vivarium" }, tickets(afterSync));
+  const { violation } = await failureOf(simulate({ shrinkFor: 0 }, tickets(afterSync)));
+  expect(violation.property).toBe("two tickets");
+});
+
+test("with a marker, it passes with Apache's guarantees too", () => simulate({}, tickets(afterSync, true)));
 
 /** Ann tells bob of her write by another channel than ZooKeeper, and bob reads it a little later. */
 const handOver = (syncs: boolean) => (world: World) => {
@@ -72,7 +92,7 @@ test("exhaustive: a fault at a request that only the recovery makes is found, an
   const options = { exhaustive: true, shrinkFor: 0, faults: ["cut"] };
   const takesLossForNo = tickets(async (zk, find) => afterSync(zk, find).catch(() => false));
   expect((await failureOf(simulate(options, takesLossForNo))).violation.property).toBe("two tickets");
-  const { faultPoints } = await simulate({ ...options, strict: true }, tickets(afterSync));
+  const { faultPoints } = await simulate(options, tickets(afterSync));
   expect(faultPoints.untried).toEqual([]);
 });
 

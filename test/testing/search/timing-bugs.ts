@@ -23,6 +23,23 @@ function job(world: World, name: string, startAt: number, work: (zk: ZooKeeper, 
   world.process(name, main, JOB);
 }
 
+/**
+ * Calls `begin`, and exits half a session after its last committed write was sent. A connection proves nothing, because
+ * Apache's servers keep serving a client whose session has expired.
+ */
+async function lead(zk: ZooKeeper, sleep: Environment["sleep"], begin: () => void): Promise<never> {
+  const lease = zk.sessionTimeout / 2;
+  for (let deadline: NodeJS.Timeout | undefined; ; await sleep(lease / 3)) {
+    const sentAt = performance.now();
+    await zk.transaction().check("/").commit();
+    const left = sentAt + lease - performance.now();
+    if (left <= 0) process.exit(1);
+    if (deadline === undefined) begin();
+    clearTimeout(deadline);
+    deadline = setTimeout(() => process.exit(1), left);
+  }
+}
+
 export const TIMING_BUGS: readonly ReportedBug[] = [
   {
     name: "a queue lock waits for a predecessor that has just gone",
@@ -56,9 +73,9 @@ export const TIMING_BUGS: readonly ReportedBug[] = [
           const key = await zk.getData("/leader").catch(ignore("NONODE"));
           if (key !== undefined) {
             if (!isFixed && textOf(key) === name) await zk.delete("/leader").catch(ignore("NONODE"));
-          } else if (await zk.create("/leader", name, { mode: "ephemeral" }).catch(ignore("NODEEXISTS")))
-            return office.enter();
+          } else if (await zk.create("/leader", name, { mode: "ephemeral" }).catch(ignore("NODEEXISTS"))) break;
         }
+        await lead(zk, sleep, () => office.enter());
       };
       for (const name of ["ann", "bob"]) world.process(name, main, DAEMON);
     },

@@ -1,21 +1,13 @@
-// Two correct lock tests: the tutorial's lock, and the recipe.
+// Two correct lock tests: the tutorial's final lock, which polls `held`, and one that reads the recipe's signal.
 import { Mutex } from "vivarium/recipes";
 import { exclusive } from "vivarium/testing";
-import { ignore } from "../../reported/harness.mjs";
 
 export function tutorialLock({ sessionTimeout }) {
-  return withContenders(sessionTimeout, async (zk, sleep, work) => {
-    while (!(await zk.create("/lock", null, { mode: "ephemeral" }).catch(ignore("NODEEXISTS")))) await sleep(50);
-    let isHeld = true;
-    zk.onState((state) => (isHeld &&= state === "connected"));
-    await work(30, () => isHeld);
-    if (!isHeld) throw new Error("the lock was lost");
-    await zk.delete("/lock");
-  });
+  return withContenders(sessionTimeout, (zk, work) => new Mutex(zk, "/lock").run((lock) => work(30, () => lock.held)));
 }
 
 export function recipeLock({ sessionTimeout }) {
-  return withContenders(sessionTimeout, (zk, _sleep, work) =>
+  return withContenders(sessionTimeout, (zk, work) =>
     new Mutex(zk, "/lock").run(({ signal }) => work(20, () => !signal.aborted)),
   );
 }
@@ -29,7 +21,7 @@ const withContenders = (sessionTimeout, contend) => (world) => {
       section.run(async () => {
         for (let step = 0; step < steps && isHeld(); step++) await sleep(50);
       });
-    await contend(zk, sleep, work);
+    await contend(zk, work);
     await zk.close();
   };
   for (const name of ["ann", "bob"]) world.process(name, main, { restartAfter: 100 });
