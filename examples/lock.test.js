@@ -23,7 +23,7 @@ async function naiveLock(zk, work) {
 }
 
 function testLock(name, withLock) {
-  return simulate({ name, runs: 50, target: "apache", strict: true }, (world) => {
+  return simulate({ name, runs: 50 }, (world) => {
     const section = exclusive(world, "the lock");
     const work = ({ signal }) =>
       section.run(async () => {
