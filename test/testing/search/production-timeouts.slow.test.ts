@@ -65,7 +65,7 @@ test("a period in which no session can expire gives a notice, whose period finds
   expect(await messageOf(run)).toContain("mutual exclusion");
 });
 
-test("that notice fails no test", async () => {
+test("that note fails no test by default", async () => {
   const body = (world) => {
     const main = async ({ connect, sleep }) => {
       const zk = await connect({ sessionTimeout: 30_000 });
@@ -74,7 +74,7 @@ test("that notice fails no test", async () => {
     };
     world.process("ann", main, { restartAfter: 100 });
   };
-  const options = { sessionTimeout: 30_000, faultPeriod: 3000, failOnWarning: true, runs: 12 };
+  const options = { sessionTimeout: 30_000, faultPeriod: 3000, runs: 12 };
   expect(await noticesOf(options, body)).toHaveLength(1);
 });
 
