@@ -9,10 +9,16 @@ test.each([
   ["npm", "/app/node_modules"],
   ["pnpm", "/app/node_modules/.pnpm/package@1.0.0/node_modules"],
 ])(
-  "under %s, Jest compiles Vivarium, its ES dependency, fast-check and the project, but no other package",
+  "under %s, Jest compiles Vivarium, its ES dependencies, fast-check and the project, but no other package",
   (_, folder) => {
     const { transform, transformIgnorePatterns } = JEST_SETTINGS;
-    for (const name of ["vivarium/dist/testing/index.js", "@noble/hashes/sha2.js", "fast-check/lib/fast-check.js"]) {
+    for (const name of [
+      "vivarium/dist/testing/index.js",
+      "@noble/hashes/sha2.js",
+      "@exodus/bytes/utf8.js",
+      "encoding-sniffer/dist/index.js",
+      "fast-check/lib/fast-check.js",
+    ]) {
       const file = `${folder}/${name}`;
       expect(matches(Object.keys(transform), file)).toBe(true);
       expect(matches(transformIgnorePatterns, file)).toBe(false);
