@@ -43,16 +43,24 @@ export const DEFAULT_SESSION: Millis = 2000;
 export const FAULT_PERIOD: Millis = 3000;
 
 /** Stretches a default duration for sessions longer than the default. */
-export function scaled(duration: Millis, { sessionTimeout = 0 }: { readonly sessionTimeout?: Millis }): Millis {
-  return Math.ceil(duration * Math.max(1, sessionTimeout / DEFAULT_SESSION));
+export function scaled(duration: Millis, plan: { readonly sessionTimeout?: Millis }): Millis {
+  return Math.ceil(duration * scaleOf(plan));
+}
+
+function scaleOf({ sessionTimeout = 0 }: { readonly sessionTimeout?: Millis }): number {
+  return Math.max(1, sessionTimeout / DEFAULT_SESSION);
 }
 
 export function scaledFault(
   { when, fault }: ScheduledFault,
   plan: { readonly sessionTimeout?: Millis },
 ): ScheduledFault {
-  if ("lasts" in fault) return { when, fault: { ...fault, lasts: scaled(fault.lasts, plan) } };
-  return { when, fault: "down" in fault ? { ...fault, down: scaled(fault.down, plan) } : fault };
+  return { when, fault: resized(fault, scaleOf(plan)) };
+}
+
+export function resized(fault: Fault, factor: number): Fault {
+  if ("lasts" in fault) return { ...fault, lasts: Math.ceil(fault.lasts * factor) };
+  return "down" in fault ? { ...fault, down: Math.ceil(fault.down * factor) } : fault;
 }
 
 /** Faults between a listening process and its possible callers. */

@@ -4,7 +4,7 @@ import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { APACHE_BEHAVIOURS } from "../../sim/ensemble/apache.ts";
 import type { Body, Outcome } from "../run/run.ts";
 import { runOnce } from "../run/run.ts";
-import { resized } from "../search/nearby.ts";
+import { resized } from "../faults/faults.ts";
 import type { RunPlan } from "../state/plan.ts";
 import { muted } from "./console-output.ts";
 import { isSameFailure } from "./shrink.ts";

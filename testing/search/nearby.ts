@@ -4,8 +4,8 @@
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../../sim/base/random.ts";
-import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
-import { CLIENT_FAULTS } from "../faults/faults.ts";
+import type { ScheduledFault } from "../../sim/faults/table.ts";
+import { CLIENT_FAULTS, resized } from "../faults/faults.ts";
 import type { SavedRun } from "../report/saved-run.ts";
 import type { Outcome } from "../run/run.ts";
 import type { RunPlan } from "../state/plan.ts";
@@ -78,9 +78,4 @@ function moved({ when: from, fault }: ScheduledFault, by: number, servers: reado
     "at" in from ? { at: Math.max(0, from.at - 3 ** (by + 2)) } : { ...from, nth: Math.max(1, from.nth + by) };
   const isClientCut = fault.kind === "cut" && servers.includes(fault.to) && !servers.includes(fault.from);
   return isClientCut ? servers.map((to) => ({ when, fault: { ...fault, to } })) : [{ when, fault: { ...fault } }];
-}
-
-export function resized(fault: Fault, factor: number): Fault {
-  if ("lasts" in fault) return { ...fault, lasts: Math.ceil(fault.lasts * factor) };
-  return "down" in fault ? { ...fault, down: Math.ceil(fault.down * factor) } : fault;
 }

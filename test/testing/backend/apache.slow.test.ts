@@ -108,7 +108,7 @@ test.each(["stale sync", "false expiry", "inexact quota"])("a saved run of forma
 
 test("torture takes the target, and refuses another", async () => {
   const run = (target) => (body) => torture({ ...MODES[0], plan: ONCE }, body, { first: 1, count: 1, target });
-  expect([await isSeen("no lease", run("apache")), await isSeen("no lease", run())]).toEqual([true, false]);
+  expect([await isSeen("no lease", run()), await isSeen("no lease", run("vivarium"))]).toEqual([true, false]);
   await expect(isSeen("no lease", run("java"))).rejects.toThrow(TypeError);
 });
 

@@ -31,7 +31,7 @@ test.each([
   { sessionTimeout: 30_000, target: "apache" },
   ...fullOnly({ sessionTimeout: 10_000, target: "apache" }),
   { sessionTimeout: 10_000, config: { tickTime: 2000 } },
-])("a stale read behind a poll of a second is found with %j, and the read after a sync passes", async (options) => {
+])("a stale read behind a poll of a second is found with %j, and the read after a write passes", async (options) => {
   const run = (syncs) => simulate({ ...options, shrinkFor: 0 }, readsAfterPoll(options.sessionTimeout, syncs));
   expect(await messageOf(run(false))).toContain("the table is missing");
   await run(true);
