@@ -1,6 +1,7 @@
 /** With the defaults, the kit finds each reported bug and passes its fix. `FIRST_SEEDS=10` tries ten first seeds. */
 import { describe, expect, test } from "vitest";
 import { simulate } from "../../testing/index.ts";
+import { sized } from "../support/size.ts";
 import { failureOf } from "./failure.ts";
 import { REPORTED_BUGS } from "./reported-bugs.ts";
 
@@ -13,8 +14,8 @@ describe.each(REPORTED_BUGS)("the known application bug $name", ({ body, violate
   });
 
   test("is no longer reported once the application is fixed", async () => {
-    const runs = SEEDS.length > 1 ? 100 : 25;
-    const { faultPoints } = await simulate({ runs, strict: true }, (world) => body(world, true));
+    const runs = SEEDS.length > 1 ? 100 : sized(25, 100);
+    const { faultPoints } = await simulate({ runs }, (world) => body(world, true));
     expect(faultPoints.tried).toBeGreaterThan(10);
   });
 });

@@ -62,13 +62,13 @@ export async function prepare(world: World, nodes: Record<string, string>): Prom
 
 async function enqueue(zk: ZooKeeper, isProtected: boolean): Promise<string> {
   const id = randomUUID();
-  const create = () => zk.create(`/lock/${id}-`, null, { mode: "ephemeral_sequential" });
-  if (!isProtected) return retry(create);
-  return retry(async () => {
-    await zk.sync("/lock");
-    const own = (await zk.getChildren("/lock")).find((child) => child.startsWith(id));
-    return own === undefined ? create() : `/lock/${own}`;
-  });
+  const [path, mode] = [`/lock/${id}-`, "ephemeral_sequential"] as const;
+  if (!isProtected) return retry(() => zk.create(path, null, { mode }));
+  // The fixed name lets only one attempt succeed, even if an earlier one arrives late.
+  const once = () =>
+    zk.transaction().create(`/${id}`, null, { mode: "ephemeral" }).create(path, null, { mode }).commit();
+  await retry(once).catch(ignore("NODEEXISTS"));
+  return `/lock/${(await retry(() => zk.getChildren("/lock"))).find((child) => child.startsWith(id))}`;
 }
 
 function awaitTurn(zk: ZooKeeper, own: string): Promise<void> {
