@@ -58,7 +58,7 @@ export async function describeApacheNeeds(plan: RunPlan, body: Body, failed: Out
   const lines = [
     "This failure needs a behaviour of Apache's servers. With Vivarium's guarantees, the same faults did not cause it.",
     ...needed.map((name) => `  ${name}: ${REMEDIES[name]}`),
-    `If your code runs only against Vivarium's servers, pass target: "vivarium".`,
+    `If your code runs only against Vivarium's servers, pass target: "vivarium"${plan.isSaved === true ? ", and stop using this saved run, which keeps its own target" : ""}.`,
   ];
   return [lines.join("\n")];
 }

@@ -30,7 +30,7 @@ export function checkRequest(requested: Millis, plan: RunPlan): LongerSession | 
 export function checkSession(requested: Millis, granted: Millis, plan: RunPlan): LongerSession | Warning | undefined {
   const { config, sessionTimeout = DEFAULT_SESSION, faults, grantsSessions = false } = plan;
   if (requested > granted && config?.maxSessionTimeout === undefined)
-    return warning("session-shortened", { requested, granted });
+    return warning(plan.isSaved === true ? "outdated-session" : "session-shortened", { requested, granted });
   const isGenerated = faults === undefined || typeof faults[0] === "string";
   if (!isGenerated || granted < 2 * sessionTimeout) return undefined;
   return grantsSessions ? new LongerSession(granted) : warning("session-outlasts-faults", { granted });

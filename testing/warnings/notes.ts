@@ -4,6 +4,8 @@ export const NOTES = {
   setup: {
     "session-shortened": ["A client asked for a session timeout of <requested> ms and got <granted> ms, the servers' maxSessionTimeout.",
       "To grant it and scale the faults to it, pass sessionTimeout: <requested> to simulate."],
+    "outdated-session": ["A client asked for a session timeout of <requested> ms and got <granted> ms, because the faults of a saved run suit only its own session.",
+      'If the run was found with another session, write that as "sessionTimeout" in its file. Otherwise, to test the longer session, let the search find the failure again.'],
     "real-resource": ["<name> uses <resource> at <place>. Virtual time does not wait for it.",
       "If the failure depends on it, replace it with a stub."],
     "not-repeatable": ["Seed <seed> <differed> when repeated.",

@@ -57,6 +57,37 @@ test.each([
   }
 });
 
+/** Neither waits for the other, so both have finished within a second. */
+const inRounds = (sessionTimeout, gap) => (world) => {
+  let acknowledged = 0;
+  const repeats =
+    (work) =>
+    async ({ connect, sleep }) => {
+      const zk = await connect({ sessionTimeout });
+      await again(() => zk.create("/value"));
+      for (let round = 0; round < 5; round++, await sleep(gap)) await work(zk);
+      await zk.close();
+    };
+  const write = async (zk) => void (acknowledged = (await zk.setData("/value", "x")).version);
+  const read = async (zk) => {
+    const known = acknowledged;
+    await zk.sync("/value");
+    if ((await zk.exists("/value")).version < known) world.reportViolation("a read is current", "it is older");
+  };
+  world.process("writer", repeats(write), { restartAfter: 100 });
+  world.process("reader", repeats(read), { restartAfter: 100 });
+};
+
+test.each([[4000, 200], [1000, 0], ...fullOnly([4000, 0], [2000, 200], [30_000, 200])])(
+  "so does a reader that does not wait, with a session of %i ms and pauses of %i ms",
+  async (sessionTimeout, gap) => {
+    for (const seed of sample(SEEDS, 3))
+      expect((await failureOf(simulate({ seed, shrinkFor: 0 }, inRounds(sessionTimeout, gap)))).message).toContain(
+        "stale sync",
+      );
+  },
+);
+
 test("its run replays, and Vivarium's servers do not have the fault", async () => {
   await failAndReplay(() => simulate({}, handsOver(sync)));
   await simulate({ target: "vivarium", runs: sized(30, 100) }, handsOver(sync));

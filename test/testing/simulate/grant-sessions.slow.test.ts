@@ -125,7 +125,23 @@ test("a run that was saved with a shortened session replays with it", async () =
   fs.writeFileSync(failure.file, JSON.stringify({ ...rest, version: 8 }));
   const { message } = await replayOf(failure, () => simulate(ONCE, body));
   expect(message).toContain("The run is identical to the recorded one.");
-  // The advice in that report.
-  expect(message).toContain("pass sessionTimeout: 30000");
-  await simulate({ ...ONCE, sessionTimeout: 30_000, regressions: [failure.file] }, body);
+  expect(message).toContain("suit only its own session");
+  expect(message).not.toContain("pass sessionTimeout");
+});
+
+test("a regression keeps its session, so that its faults still expire it, if the test gets a longer one", async () => {
+  const body = (sessionTimeout) => (world) => {
+    const main = async ({ connect, sleep }) => {
+      const zk = await connect({ sessionTimeout });
+      await zk.exists("/");
+      await sleep(2 * sessionTimeout);
+      if (zk.over) world.reportViolation("the session lives", "it has expired");
+    };
+    world.process("ann", main, { restartAfter: 100 });
+  };
+  for (const session of [2000, 4000]) {
+    const { file } = await savedFailureOf(simulate({ faults: ["pause"] }, body(session)));
+    const longer = simulate({ ...ONCE, sessionTimeout: 14_000, regressions: [file] }, body(14_000));
+    await expect(longer).rejects.toThrow(/^the session lives/);
+  }
 });
