@@ -75,25 +75,25 @@ const NOTES = [
 describe.each([...FAILURES, ...GOALS])("the failure %s", (id, body) => {
   test("fails a test, unless its id or its whole first line is intended", async () => {
     const [line] = (await messageOf(simulate(ONCE, body))).split("\n");
-    expect(line).toContain(`[${id}]`);
+    expect(line).toContain(`[${String(id)}]`);
     for (const entry of [id, line]) await simulate({ ...ONCE, intended: [entry] }, body);
   });
 });
 
 test.each(FAILURES)("with strict: false, %s is only printed", async (id, body) => {
   await simulate({ ...ONCE, name: id, strict: false }, body);
-  expect(console.warn).toHaveBeenCalledWith(expect.stringContaining(`[${id}]`));
+  expect(console.warn).toHaveBeenCalledWith(expect.stringContaining(`[${String(id)}]`));
 });
 
 test.each(GOALS)("%s fails with strict: false too", async (id, body) => {
-  expect(await messageOf(simulate({ ...ONCE, strict: false }, body))).toContain(`[${id}]`);
+  expect(await messageOf(simulate({ ...ONCE, strict: false }, body))).toContain(`[${String(id)}]`);
 });
 
 test.each(NOTES)("the note %s fails a test only with failOnWarning", async (id, body, options) => {
   const run = (more) => simulate({ ...ONCE, ...options, ...more }, body);
   expect((await run({})).warnings).toHaveLength(1);
   const [line] = (await messageOf(run({ failOnWarning: true }))).split("\n");
-  expect(line).toMatch(new RegExp(`because of failOnWarning: .*\\[${id}]$`));
+  expect(line).toMatch(new RegExp(`because of failOnWarning: .*\\[${String(id)}]$`));
   await run({ failOnWarning: true, intended: [line] });
 });
 
