@@ -32,6 +32,8 @@ export const CLIENT_FAULTS: readonly Fault["kind"][] = [
 export interface PlannedFault extends ScheduledFault {
   /** The test passes even if no run injects the fault. */
   readonly optional?: boolean;
+  /** @internal In a saved run, when the fault struck. If it now comes later, the fault period waits for it. */
+  readonly struckAt?: Millis;
 }
 
 /** The faults that the fast-check arbitrary has produced. A test does not fail if they are never injected. */

@@ -97,7 +97,7 @@ export async function runSeed<Values>(
   version: number = Infinity,
 ): Promise<Found<Values> & { readonly foundWith: readonly ScheduledFault[] | undefined }> {
   const movesFaults = version >= 4;
-  const again: RunPlan = { ...plan, search: undefined, grantsSessions: false };
+  const again: RunPlan = { ...plan, search: undefined, adapts: undefined };
   /** The smallest failure so far. */
   let best: { readonly values: Values; readonly outcome: Outcome; calls?: Calls } | undefined;
   /** Faults to reuse, because the search would choose others each time. */

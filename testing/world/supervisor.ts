@@ -26,7 +26,7 @@ import { TEST } from "../process/simulated-process.ts";
 import type { RunView } from "../state/run-view.ts";
 import type { Checks } from "../findings/unchecked.ts";
 import type { Warning } from "../warnings/warning.ts";
-import { checkRequest, checkSession, LongerSession } from "../state/longer-session.ts";
+import { checkRequest, checkSession, SessionMisfit } from "../state/session-misfit.ts";
 import type { RunPlan } from "../state/plan.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { RunCoverage } from "../state/run-coverage.ts";
@@ -38,6 +38,7 @@ const SHUTDOWN_MAX: Millis = 5000;
 const REDEPLOY_DOWN: Millis = 100;
 
 interface Run extends RunView {
+  readonly onBoot: (actor: ProcessActor) => unknown;
   readonly plan: RunPlan;
   readonly coverage: RunCoverage;
   readonly checks: Checks;
@@ -157,11 +158,12 @@ export class Supervisor {
     this.#isRedeploying = this.#hasEmittedBeforeExit = false;
     this.#phase = "main";
     this.#startedAt = runner.now;
+    runner.onBoot(actor);
     return (this.process.actor = actor);
   };
 
-  #noteMisfit(misfit: LongerSession | Warning | undefined): void {
-    if (misfit instanceof LongerSession) this.#runner.fail("the session", misfit, VERDICT);
+  #noteMisfit(misfit: SessionMisfit | Warning | undefined): void {
+    if (misfit instanceof SessionMisfit) this.#runner.fail("the session", misfit, VERDICT);
     else this.#runner.coverage.warnings.add(misfit);
   }
 

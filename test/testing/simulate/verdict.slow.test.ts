@@ -33,7 +33,9 @@ const caught = () => {
   } catch {}
 };
 
-const FAILURES = [
+type Row = [id: string, body: (world) => unknown, options?: object];
+
+const FAILURES: Row[] = [
   ["no-return", noReturn],
   ["unread-tree", beside((world) => never(world, "p", () => Object.keys(world.tree()).length > 1))],
   ["uncalled-function", () => beside(() => {})],
@@ -44,7 +46,7 @@ const FAILURES = [
   ["unknown-host", wrongHost],
 ];
 /** The test has declared these itself. */
-const GOALS = [
+const GOALS: Row[] = [
   ["never-reached", beside((world) => sometimes(world, "p", () => false))],
   [
     "never-struck",
@@ -54,7 +56,7 @@ const GOALS = [
   ],
 ];
 let calls = 0;
-const NOTES = [
+const NOTES: Row[] = [
   ["returned-false", beside((world) => world.process("bob", () => false))],
   ["dropped-assertion", beside(caught)],
   [
@@ -75,25 +77,25 @@ const NOTES = [
 describe.each([...FAILURES, ...GOALS])("the failure %s", (id, body) => {
   test("fails a test, unless its id or its whole first line is intended", async () => {
     const [line] = (await messageOf(simulate(ONCE, body))).split("\n");
-    expect(line).toContain(`[${String(id)}]`);
+    expect(line).toContain(`[${id}]`);
     for (const entry of [id, line]) await simulate({ ...ONCE, intended: [entry] }, body);
   });
 });
 
 test.each(FAILURES)("with strict: false, %s is only printed", async (id, body) => {
   await simulate({ ...ONCE, name: id, strict: false }, body);
-  expect(console.warn).toHaveBeenCalledWith(expect.stringContaining(`[${String(id)}]`));
+  expect(console.warn).toHaveBeenCalledWith(expect.stringContaining(`[${id}]`));
 });
 
 test.each(GOALS)("%s fails with strict: false too", async (id, body) => {
-  expect(await messageOf(simulate({ ...ONCE, strict: false }, body))).toContain(`[${String(id)}]`);
+  expect(await messageOf(simulate({ ...ONCE, strict: false }, body))).toContain(`[${id}]`);
 });
 
 test.each(NOTES)("the note %s fails a test only with failOnWarning", async (id, body, options) => {
   const run = (more) => simulate({ ...ONCE, ...options, ...more }, body);
   expect((await run({})).warnings).toHaveLength(1);
   const [line] = (await messageOf(run({ failOnWarning: true }))).split("\n");
-  expect(line).toMatch(new RegExp(`because of failOnWarning: .*\\[${String(id)}]$`));
+  expect(line).toMatch(new RegExp(`because of failOnWarning: .*\\[${id}]$`));
   await run({ failOnWarning: true, intended: [line] });
 });
 
