@@ -109,6 +109,11 @@ const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
     faultPeriod: "faultPeriod",
     report: "world.reportViolation(name, message)",
   },
+  "replies-not-lost": {
+    writes: '"create /claim"',
+    more: undefined,
+    remedy: "Let the test make 100 runs or more, which is the default",
+  },
   "writes-left-out": { writes: '"ann: create /claim"', more: undefined, needed: 200, runFor: undefined },
   "outdated-cut": {
     file: "two-jobs.json",

@@ -76,7 +76,7 @@ test("regressions: if no call resembles the saved one, the error lists the calls
     });
   };
   await expect(simulate({ ...ONCE, servers: 1, regressions: [file] }, fixed)).rejects.toThrow(
-    /ann now passes .*"reply to multi create \/queued-exactly-once"/,
+    /ann now passes .*"reply to multi \(create \/queued-exactly-once/,
   );
 });
 

@@ -11,6 +11,7 @@ muteConsole("warn", "log");
 const sessionTimeout = 10_000;
 const OPTIONS = { name: "one job", sessionTimeout, target: "apache" };
 const OLD_FILE = path.join(import.meta.dirname, "../../compat/fixtures/0.10.0/saved-late-write.json");
+const TIMED = expect.stringContaining("has a fault at a fixed time");
 const program = (options) => submitsOnce({ sessionTimeout, syncs: true, ...options });
 const regression = (file, options) => simulate({ ...OPTIONS, ...ONCE, regressions: [file] }, program(options));
 
@@ -24,14 +25,14 @@ test("a saved late write still fails when the program starts later, and passes w
   expect((await regression(file, { startsAfter: 900, mode: "persistent" })).warnings).toEqual([]);
 });
 
-test("a file of 0.10.0 still fails its program, and passes the fix without a note", async () => {
+test("a file of 0.10.0 still fails its program, and passes the fix with only the note about its fixed time", async () => {
   await expect(regression(OLD_FILE)).rejects.toThrow(/^two jobs/);
-  expect((await regression(OLD_FILE, { mode: "persistent" })).warnings).toEqual([]);
+  expect((await regression(OLD_FILE, { mode: "persistent" })).warnings).toEqual([TIMED]);
 });
 
 test.each([100, 900])("that file gets a note %i ms later, whose edit finds the bug again", async (startsAfter) => {
   const { warnings } = await regression(OLD_FILE, { startsAfter });
-  expect(warnings).toEqual([expect.stringContaining("may no longer test its late write")]);
+  expect(warnings).toEqual([expect.stringContaining("may no longer test its late write"), TIMED]);
   const [, timed, trigger] = /replace (\{.*?\}) with (\{.*\})\.$/.exec(warnings[0]);
   const edited = path.join(".vivarium", `edited-late-write-${startsAfter}.json`);
   fs.mkdirSync(".vivarium", { recursive: true });

@@ -158,5 +158,8 @@ test("restartAfter: an error without a fault is named once, and one after a faul
   expect((await simulate(QUICK, start(["ann", "bob"]))).warnings).toEqual([
     expect.stringMatching(/died without any fault.*NODEEXISTS/),
   ]);
-  expect(await simulate(QUICK, start(["ann"]))).toMatchObject({ warnings: [], restarts: expect.toSatisfy(Boolean) });
+  expect(await simulate({ ...QUICK, intended: ["replies-not-lost"] }, start(["ann"]))).toMatchObject({
+    warnings: [],
+    restarts: expect.toSatisfy(Boolean),
+  });
 });

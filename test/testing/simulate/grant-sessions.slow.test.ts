@@ -145,3 +145,30 @@ test("a regression keeps its session, so that its faults still expire it, if the
     await expect(longer).rejects.toThrow(/^the session lives/);
   }
 });
+
+/** One process for each session, in this order. The run fails, so that it is saved. */
+const withSessions = (sessions) => async (world) => {
+  for (const [i, sessionTimeout] of sessions.entries()) {
+    const { done } = world.process(
+      `client${i}`,
+      async ({ connect }) => (await connect({ sessionTimeout })).sessionTimeout,
+    );
+    expect(await done).toBe(sessionTimeout);
+  }
+  return false;
+};
+
+test.each([
+  [[30_000], {}, 1500],
+  [[30_000, 10_000], {}, 500],
+  [[10_000, 30_000], {}, 500],
+  [[30_000, 1000], {}, undefined],
+  [[100_000], {}, 2000],
+  [[10_000], { sessionTimeout: 30_000 }, 500],
+  [[30_000], { config: { tickTime: 200 } }, undefined],
+  [[30_000], { ensemble: { syncLimit: 7 } }, undefined],
+])("for the sessions %j and %j, the saved run records the tick %s", async (sessions, options, tickTime) => {
+  const { file, violation } = await failAndReplay(() => simulate({ ...ONCE, ...options }, withSessions(sessions)));
+  expect(violation.what).toContain("returned false");
+  expect(JSON.parse(fs.readFileSync(file, "utf8")).tickTime).toBe(tickTime);
+});
