@@ -23,7 +23,7 @@ async function naiveLock(zk, work) {
 }
 
 function testLock(name, withLock) {
-  return simulate({ name, runs: 50 }, (world) => {
+  return simulate({ name }, (world) => {
     const section = exclusive(world, "the lock");
     const work = ({ signal }) =>
       section.run(async () => {

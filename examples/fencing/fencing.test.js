@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { always, simulate, sometimes } from "vivarium/testing";
 
 function testService(name, FENCING) {
-  return simulate({ name, runs: 50 }, (world) => {
+  return simulate({ name }, (world) => {
     const FILE = join(world.directory("store"), "store.json");
     world.process("store", new URL("store.ts", import.meta.url), { env: { FILE, PORT: "80" }, daemon: true });
 
