@@ -46,7 +46,7 @@ export const NOTES = {
       "Then run the test again."],
     "replay-of-other-test": ['<file> is a run of "<test>". This is "<name>": not replaying it.',
       'If the test was renamed, change "test" in the file.'],
-    "timed-fault": ["<file> has a fault at a fixed time, so it may stop testing when your program gets faster or slower.",
+    "timed-fault": ["<file> has a fault at a fixed time or at an event of a server, so it may stop testing when your program gets faster or slower.",
       "To save it again, undo your fix for one run of the test. The report then names a file to use in its place."],
     "outdated-cut": ["<file> may no longer test its late write: it cuts the connection of <name> at <cutAt> ms, but the write now comes at <calledAt> ms.",
       'In the file, replace {"at":<cutAt>} with <trigger>.'],

@@ -24,6 +24,9 @@ const reports =
     eventually(world, "the report is stored", () => world.tree().get("/report").data === "done");
     if (awaits) await done;
   };
+const PAUSE = { kind: "pause", host: "job", lasts: 2400 };
+const TIMED = [{ when: { at: 500 }, fault: PAUSE }];
+
 const regression = (file, body, options) => simulate({ ...ONCE, ...options, regressions: [file] }, body);
 
 test.each([
@@ -49,22 +52,46 @@ test.each([
 });
 
 test("an older file with a timed fault gets a note, whose advice gives a file that follows the program", async () => {
-  const faults = [{ when: { at: 500 }, fault: { kind: "pause", host: "job", lasts: 2400 } }];
-  const { file } = await savedFailureOf(simulate({ ...ONCE, faults }, reports(0)));
-  const older = JSON.stringify({ ...JSON.parse(fs.readFileSync(file, "utf8")), version: 8, drawn: true });
-  fs.writeFileSync(file, older);
+  const file = await olderFile(TIMED);
+  const older = fs.readFileSync(file, "utf8");
   const { warnings } = await regression(file, reports(0, { isFixed: true }));
   expect(warnings).toEqual([expect.stringContaining("To save it again, undo your fix")]);
 
   const message = await regression(file, reports(0)).catch((error) => error.message);
-  const [, again] = /replace it with (\S+\.json)\./.exec(message);
+  const [, again] = /replace it with a copy of (\S+\.json)\./.exec(message);
   onTestFinished(() => fs.rmSync(again));
   expect(fs.readFileSync(file, "utf8")).toBe(older);
   expect((await regression(again, reports(0, { isFixed: true }))).warnings).toEqual([]);
   await expect(regression(again, reports(2000))).rejects.toThrow(/^the report is stored/);
 });
 
+/** Resolves with a file of format 8 with these generated faults. */
+async function olderFile(faults) {
+  const { file } = await savedFailureOf(simulate({ ...ONCE, faults: TIMED }, reports(0)));
+  const saved = JSON.parse(fs.readFileSync(file, "utf8"));
+  fs.writeFileSync(file, JSON.stringify({ ...saved, version: 8, drawn: true, faults }));
+  return file;
+}
+
+test("a trigger at an event of a server is tied to a call too, in a file that replaces no other regression", async () => {
+  const file = await olderFile([{ when: { host: "server3", event: "deadline", nth: 6 }, fault: PAUSE }]);
+  const saveAgain = async (others) => {
+    const { message } = await simulate({ ...ONCE, regressions: [file, ...others] }, reports(0)).catch((error) => error);
+    const [, again] = /a copy of (\S+\.json)\./.exec(message);
+    onTestFinished(() => fs.rmSync(again));
+    return again;
+  };
+  const first = await saveAgain([]);
+  await expect(regression(first, reports(2000))).rejects.toThrow(/^the report is stored/);
+  expect(await saveAgain([first])).not.toBe(first);
+});
+
+test("an older file waits for a call that now comes after the fault period", async () => {
+  const file = await olderFile([{ when: { process: "job", nth: 1, passes: "session" }, fault: PAUSE }]);
+  await expect(regression(file, reports(8000))).rejects.toThrow(/^the report is stored/);
+  expect((await regression(file, reports(8000, { isFixed: true }))).faults).toBe(1);
+});
+
 test("a fault that the test has written keeps its time", async () => {
-  const faults = [{ when: { at: 500 }, fault: { kind: "pause", host: "job", lasts: 2400 } }];
-  expect(await messageOf(simulate({ runs: 1, faults }, reports(0)))).toMatch(/0\.[15]00 +job is paused/);
+  expect(await messageOf(simulate({ runs: 1, faults: TIMED }, reports(0)))).toMatch(/0\.[15]00 +job is paused/);
 });

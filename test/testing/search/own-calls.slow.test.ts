@@ -194,3 +194,35 @@ test("a write that only a recovery makes loses its reply too", async () => {
     expect(violation.property).toBe("refunded twice");
   }
 });
+
+/** The leader reads a counter, and stores the next number without a version. */
+const numbers = (isFenced) => async (world) => {
+  await prepare(world, { "/number": "0" });
+  let highest = 0;
+  never(world, "the number goes back", () => {
+    const number = Number(world.tree().get("/number").data);
+    return number < (highest = Math.max(highest, number));
+  });
+  const main = ({ connect, sleep }) => {
+    const sessions = new Sessions((carried) => connect(carried), { onError() {} });
+    const store = async (term, number) => {
+      const txn = (await sessions.current()).transaction();
+      return (isFenced ? txn.check(term.path) : txn).setData("/number", String(number)).commit();
+    };
+    const onElected = async (term) => {
+      for (; term.held; await sleep(200)) {
+        const { data } = await (await sessions.current()).getData("/number");
+        while (!(await retry(() => store(term, Number(data) + 1)).catch(ignore("SESSIONEXPIRED"))));
+      }
+    };
+    void new LeaderLatch(sessions, "/leader", { onElected: (term) => onElected(term).catch(() => process.exit(1)) });
+  };
+  for (const name of ["ann", "bob"]) world.process(name, main, DAEMON);
+};
+
+test("a process that may hold a lock is paused before each of its writes", async () => {
+  const options = { servers: 1, faults: ["pause"], shrinkFor: 0 };
+  for (const seed of sample(SEEDS, 2))
+    expect(await messageOf(simulate({ ...options, seed }, numbers(false)))).toMatch(/^the number goes back/);
+  await simulate(options, numbers(true));
+});
