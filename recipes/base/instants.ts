@@ -2,6 +2,7 @@
  * Elapsed time for leases: the larger of what two clocks report. The monotonic clock stops while a machine sleeps, and
  * the wall clock can be set back.
  */
+import type { RecipeListener } from "../../core/client/recipe-listener.ts";
 
 export interface Instant {
   readonly monotonic: number;
@@ -29,6 +30,8 @@ export interface Owner {
   noteLoss?(): void;
   /** Tells the kit that the process may now have a watch or a request for which it does not wait. */
   noteCleanup?(): void;
+  /** Set while the kit records a run for its report. */
+  readonly recorder?: RecipeListener | undefined;
 }
 
 /** Undefined outside a simulation. */

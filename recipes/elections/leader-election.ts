@@ -117,7 +117,13 @@ export class LeaderElection {
 
   #acquireTerm(signal: AbortSignal | undefined, report: Report): Promise<Lock> {
     const onWithdraw = (gone: Promise<void>): void => void (this.#withdrawn = this.#withdrawn.then(() => gone));
-    const waitQueue = { parent: this.#path, prefix: this.#prefix, prefixes: [this.#prefix], onWithdraw };
+    const waitQueue = {
+      parent: this.#path,
+      prefix: this.#prefix,
+      prefixes: [this.#prefix],
+      onWithdraw,
+      grants: "term",
+    } as const;
     return this.#retrying(signal, report, () =>
       acrossSessions(this.#sessions, signal, (zk) => acquire(zk, waitQueue, this.#node, { signal })),
     );

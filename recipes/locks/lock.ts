@@ -5,9 +5,10 @@ import { hasTurn, untilTurn } from "../contention/wait-queue.ts";
 import type { WaitQueue } from "../contention/wait-queue.ts";
 import { createOwnNode, removeOwnNode } from "../contention/own-node.ts";
 import type { NodeOptions, OwnNode } from "../contention/own-node.ts";
+import { currentOwner } from "../base/instants.ts";
+import type { LockListener, NamedQueue } from "../../core/client/recipe-listener.ts";
 import { signalOf } from "../base/require.ts";
-import { SessionLease } from "./session-lease.ts";
-import type { LostError } from "./session-lease.ts";
+import { LostError, SessionLease } from "./session-lease.ts";
 import { Signal, unlessAborted } from "../base/waiting.ts";
 import type { AcquireOptions } from "../base/require.ts";
 
@@ -30,23 +31,28 @@ export class Lock implements AsyncDisposable {
   readonly #zk: ZooKeeper;
   readonly #lost: AbortController = new AbortController();
   readonly #ended: Signal = new Signal();
+  readonly #note: LockListener | undefined;
   #released: Promise<void> | undefined;
 
-  private constructor(zk: ZooKeeper, node: OwnNode) {
+  private constructor(zk: ZooKeeper, node: OwnNode, note: LockListener | undefined) {
     this.path = node.path;
     this.token = node.czxid;
     this.#zk = zk;
+    this.#note = note;
     this.#lease = SessionLease.of(zk);
   }
 
   /** @internal Starts to hold `node`. Undefined if it is already deleted. */
-  static async holding(zk: ZooKeeper, node: OwnNode): Promise<Lock | undefined> {
-    const lock = new Lock(zk, node);
-    const lost = (error: LostError): void => {
-      lock.#lost.abort(error);
+  static async holding(zk: ZooKeeper, node: OwnNode, note?: LockListener): Promise<Lock | undefined> {
+    const lock = new Lock(zk, node, note);
+    const lost = (why: string): void => {
+      note?.("loses", why);
+      lock.#lost.abort(new LostError(node.path, why));
       lock.#ended.notify();
     };
-    return (await lock.#lease.hold(node.path, node.sentAt, lost)) ? lock : undefined;
+    if (!(await lock.#lease.hold(node.path, node.sentAt, lost))) return undefined;
+    note?.("acquires", node.path);
+    return lock;
   }
 
   /**
@@ -73,6 +79,7 @@ export class Lock implements AsyncDisposable {
    */
   release(options?: AcquireOptions): Promise<void> {
     if (this.#released === undefined) {
+      this.#note?.("releases");
       this.#lease.drop(this.path);
       this.#ended.notify();
       this.#released = removeOwnNode(this.#zk, this.path);
@@ -89,7 +96,7 @@ export class Lock implements AsyncDisposable {
 }
 
 /** A lock's wait queue, and how this contender joins it. */
-export interface LockQueue extends WaitQueue {
+export interface LockQueue extends WaitQueue, Pick<NamedQueue, "grants"> {
   /** The name prefix of this contender's node. */
   readonly prefix: string;
   /** The mode of missing parents. Default: `container`. */
@@ -124,27 +131,31 @@ export function tryAcquire(
 /** Creates a node, and holds it if it `getsTurn`. Otherwise, and after an abort, the node is deleted. */
 export function contend(
   zk: ZooKeeper,
-  { parent, prefix, parentMode, onWithdraw }: LockQueue,
+  queue: LockQueue,
   node: NodeOptions,
   signal: AbortSignal | undefined,
   getsTurn: (own: OwnNode) => Promise<boolean>,
 ): Promise<Lock | undefined> {
+  const { parent, prefix, parentMode, onWithdraw } = queue;
+  const note = currentOwner()?.recorder?.onContend(zk.chroot, queue);
   let removed: Promise<void> | undefined;
   const attempt = async (): Promise<Lock | undefined> => {
     const own = await createOwnNode(zk, parent, prefix, node, signal, parentMode);
     try {
       signal?.throwIfAborted();
-      const lock = (await getsTurn(own)) ? await Lock.holding(zk, own) : undefined;
+      const lock = (await getsTurn(own)) ? await Lock.holding(zk, own, note) : undefined;
       if (lock !== undefined) return lock;
     } catch (error) {
       removed = removeOwnNode(zk, own.path).catch(() => {});
       throw error;
     }
+    note?.("withdraws");
     await removeOwnNode(zk, own.path);
     return undefined;
   };
   const attempting = attempt();
   return unlessAborted(attempting, signal).catch((error: unknown) => {
+    note?.("withdraws");
     const gone = attempting.then((lock) => lock?.release()).catch(() => removed);
     onWithdraw?.(gone);
     throw error;

@@ -1,12 +1,17 @@
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { KAZOO_READ, KAZOO_WRITE } from "./kazoo.ts";
+import type { LockQueue } from "./lock.ts";
 import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "../contention/own-node.ts";
 import { requireOptionNames } from "../../core/client/errors.ts";
 import { NODE_OPTIONS } from "../contention/own-node.ts";
 
 const PREFIX = "lock-";
-const PREFIXES = [PREFIX, KAZOO_WRITE, KAZOO_READ];
+/** @internal */
+export const MUTEX_NAMES: Pick<LockQueue, "prefix" | "prefixes"> = {
+  prefix: PREFIX,
+  prefixes: [PREFIX, KAZOO_WRITE, KAZOO_READ],
+};
 
 /** Options of a {@link Mutex}. */
 export interface MutexOptions extends NodeOptions {
@@ -37,7 +42,7 @@ export class Mutex extends QueuedLock {
   /** `path` is the parent of the contenders' nodes, created if missing. A held lock ends with the session of `zk`. */
   constructor(zk: ZooKeeper, path: string, options: MutexOptions = {}) {
     requireOptionNames("Mutex", options, { ...NODE_OPTIONS, kazoo: true });
-    const own = options?.kazoo ? ({ prefix: KAZOO_WRITE, parentMode: "persistent" } as const) : { prefix: PREFIX };
-    super(zk, { parent: path, ...own, prefixes: PREFIXES }, options);
+    const own = options?.kazoo ? ({ prefix: KAZOO_WRITE, parentMode: "persistent" } as const) : {};
+    super(zk, { parent: path, ...MUTEX_NAMES, ...own }, options);
   }
 }

@@ -43,7 +43,7 @@ export class ReadWriteLock {
       readers: READERS,
       parentMode: kazoo ? "persistent" : "container",
     } as const;
-    this.read = new QueuedLock(zk, { ...queue, prefix: kazoo ? KAZOO_READ : READ }, options);
-    this.write = new QueuedLock(zk, { ...queue, prefix: kazoo ? KAZOO_WRITE : WRITE }, options);
+    this.read = new QueuedLock(zk, { ...queue, prefix: kazoo ? KAZOO_READ : READ, grants: "read lock" }, options);
+    this.write = new QueuedLock(zk, { ...queue, prefix: kazoo ? KAZOO_WRITE : WRITE, grants: "write lock" }, options);
   }
 }

@@ -4,7 +4,8 @@ import { byCreation, contendersOf } from "../contention/listing.ts";
 import { contend } from "./lock.ts";
 import type { Lock, LockQueue } from "./lock.ts";
 import type { AcquireOptions } from "../base/require.ts";
-import { Mutex } from "./mutex.ts";
+import { MUTEX_NAMES } from "./mutex.ts";
+import { QueuedLock } from "./queued-lock.ts";
 import { NODE_OPTIONS, orNone } from "../contention/own-node.ts";
 import type { NodeOptions, OwnNode } from "../contention/own-node.ts";
 import { childPath, nodeName } from "../base/paths.ts";
@@ -26,7 +27,7 @@ const LEASE = "lease-";
  */
 export class Semaphore {
   readonly #zk: ZooKeeper;
-  readonly #mutex: Mutex;
+  readonly #mutex: QueuedLock;
   readonly #leases: LockQueue;
   readonly #permits: number;
   readonly #node: NodeOptions;
@@ -36,8 +37,12 @@ export class Semaphore {
     requireCount("permits", permits);
     requireOptionNames("Semaphore", options, NODE_OPTIONS);
     this.#zk = zk;
-    this.#mutex = new Mutex(zk, childPath(path, "locks"), { data: options?.data, acl: options?.acl });
-    this.#leases = { parent: childPath(path, "leases"), prefix: LEASE, prefixes: [LEASE] };
+    this.#mutex = new QueuedLock(
+      zk,
+      { parent: childPath(path, "locks"), ...MUTEX_NAMES, grants: "turn" },
+      { data: options?.data, acl: options?.acl },
+    );
+    this.#leases = { parent: childPath(path, "leases"), prefix: LEASE, prefixes: [LEASE], grants: "permit" };
     this.#permits = permits;
     this.#node = options;
   }

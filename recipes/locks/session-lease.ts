@@ -57,7 +57,7 @@ const LEASES: WeakMap<ZooKeeper, SessionLease> = new WeakMap();
 export class SessionLease {
   readonly #zk: ZooKeeper;
   readonly #owner: Owner | undefined = currentOwner();
-  readonly #held: Map<string, (error: LostError) => void> = new Map();
+  readonly #held: Map<string, (why: string) => void> = new Map();
   /** When the latest committed transaction was sent. */
   #confirmedAt: Instant | undefined;
   /** The client's count of silences at the last check, and a monotonic time by which the latest had ended. */
@@ -83,7 +83,7 @@ export class SessionLease {
    * Resolves with false if the node is already deleted. Otherwise, until `drop`, calls `lost` once if the node is
    * deleted or the lease runs out. `sentAt`: when its create was sent.
    */
-  async hold(path: string, sentAt: Instant, lost: (error: LostError) => void): Promise<boolean> {
+  async hold(path: string, sentAt: Instant, lost: (why: string) => void): Promise<boolean> {
     this.#confirm(sentAt);
     for (let fresh = HEARTBEAT; this.#age() >= fresh; fresh = LEASE) {
       await this.#untilHeard();
@@ -223,7 +223,7 @@ export class SessionLease {
     const lost = this.#held.get(path);
     this.drop(path);
     if (lost !== undefined && !this.#zk.over) this.#owner?.noteLoss?.();
-    lost?.(new LostError(path, why));
+    lost?.(why);
   }
 
   #moveToEnd(path: string): void {

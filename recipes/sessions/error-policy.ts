@@ -13,9 +13,15 @@
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Acl } from "../../core/client/index.ts";
+import { currentOwner } from "../base/instants.ts";
 import { Signal } from "../base/waiting.ts";
 
 export type ErrorHandler = (error: unknown) => unknown;
+
+function deliver(onError: ErrorHandler, error: unknown, isNotice = false): unknown {
+  currentOwner()?.recorder?.onError(error, isNotice);
+  return onError(error);
+}
 
 /** Calls `call` without awaiting it. `onFailure` receives what it throws or rejects with. */
 function catching(call: () => unknown, onFailure: ErrorHandler): void {
@@ -30,7 +36,7 @@ function catching(call: () => unknown, onFailure: ErrorHandler): void {
 
 /** Calls an application's callback, whose errors must not stop the recipe. */
 export function callSafely(onError: ErrorHandler | undefined, call: () => unknown): void {
-  catching(call, onError ?? ((error) => Promise.reject(error as Error)));
+  catching(call, (error) => (onError ? deliver(onError, error) : Promise.reject(error as Error)));
 }
 
 /** Calls a callback that was given the recipe's `signal`. Throws or rejects as it does, unless that abort is the cause. */
@@ -57,7 +63,7 @@ function isCausedBy(error: unknown, reason: unknown, depth = 8): boolean {
 /** Reports an error that is dealt with elsewhere, so a handler that rethrows it does not end the process. */
 export function giveNotice(onError: ErrorHandler, error: unknown): void {
   catching(
-    () => onError(error),
+    () => deliver(onError, error, true),
     (thrown) => thrown === error || Promise.reject(thrown as Error),
   );
 }
@@ -116,7 +122,7 @@ export class ErrorPolicy {
     const handledBy = this.#openFailure?.error === error ? this.#openFailure?.handledBy : undefined;
     if (handledBy?.has(onError ?? this.#onError) !== true) {
       if (onError === undefined) throw error;
-      onError(error);
+      deliver(onError, error);
       handledBy?.add(onError);
     }
     if (handledBy !== undefined) {

@@ -2,6 +2,7 @@
 import { Withdrawal } from "../../core/client/aborting.ts";
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
+import { currentOwner } from "../base/instants.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { Signal, throwIfAborted } from "../base/waiting.ts";
@@ -45,6 +46,7 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
   ) {
     requireSessions(sessions);
     this.#what = what;
+    currentOwner()?.recorder?.onBackground();
     this.#unsubscribe = onOutage(sessions, options.onError);
     this.#ended = this.#run(sessions, options, task).catch((error: unknown) => {
       // Reject the waiters, which would otherwise hang.

@@ -20,8 +20,8 @@ import type { RoleName, SyncMode, ServerMark } from "../../core/actor.ts";
 
 export type TxnStep = "proposed" | "logged" | "durable" | "acknowledged" | "committed";
 
-/** What has written a line in the testing kit: `exclusive`, an uncaught error, the console, or any other call of `log`. */
-export type LineSource = "section" | "error" | "console" | "log";
+/** What has written a line in the testing kit: `exclusive`, an uncaught error, the console, a recipe, or any other call of `log`. */
+export type LineSource = "section" | "error" | "console" | "recipe" | "log";
 
 /** The fields are the arguments of the observer's method of that name. */
 type ServerEvent =
@@ -231,8 +231,9 @@ export class EventLog implements Observer {
   onLog(host: string, _level: string, message: string): void {
     if (host === OPERATOR) this.said(host, message);
   }
-  said(host: string, text: string, source?: LineSource): void {
+  said(host: string, text: string, source?: LineSource): RunEvent {
     this.#add(host, { kind: "said", text, source });
+    return this.#servers.at(-1)!;
   }
 
   #add(host: string, event: ServerEvent): void {

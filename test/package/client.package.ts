@@ -115,6 +115,21 @@ const duplicate = await simulate({ runs: 200 }, (world) => {
 }).catch((error) => error);
 console.log(duplicate.message);
 `;
+const TWO_HOLDERS = `
+import { createRequire } from "node:module";
+import { exclusive, simulate } from "vivarium/testing";
+const { Mutex } = process.argv[2] === "esm" ? await import("vivarium-client/recipes") : createRequire(import.meta.url)("./node_modules/vivarium-client/cjs/recipes/index.js");
+
+await simulate({ runs: 1, faults: [] }, (world) => {
+  const file = exclusive(world, "the file");
+  for (const name of ["ann", "bob"])
+    world.process(name, async ({ connect, sleep }) => {
+      await new Mutex(await connect({ sessionTimeout: 1000 }), "/lock").acquire();
+      world.partition([[name], world.servers], 3000);
+      await file.run(() => sleep(5000));
+    });
+}).catch(({ message }) => console.log(/^Causes:.*?\\n\\n/ms.exec(message)[0]));
+`;
 const TYPED = `
 import { connect, ZooKeeperError } from "vivarium-client";
 import type { Stat, ZooKeeper } from "vivarium-client";
@@ -174,6 +189,12 @@ describe("beside vivarium", () => {
     expect(await node(write("simulation.js", SIMULATION))).toMatch(
       /^ann fails: Error: two jobs.*ann creates \/job- .*commits it/s,
     );
+  });
+
+  test.each(["esm", "cjs"])("simulate: the causes say who had this package's lock (%s)", async (format) => {
+    const causes = await node(write("holders.js", TWO_HOLDERS), format);
+    expect(causes).toMatch(/gains the lock \/lock.*loses the lock \/lock.*gains the lock \/lock/s);
+    expect(causes).not.toMatch(/creates|reads|multi/);
   });
 
   test("a CommonJS project with module node16 compiles, and passes each package's clients to the other", () => {

@@ -13,11 +13,14 @@ export const isSandboxed: boolean = realProcess !== process;
  * `file:line:column` of the callers of the calling function, async ones included. Skips the cost of source maps. Empty while
  * Node formats another stack, because it then gives no call sites.
  */
-export function callers(limit: number): string[] {
+export function callers(limit: number, which: "all" | "synchronous" = "all"): string[] {
   const saved = { stackTraceLimit: Error.stackTraceLimit, prepareStackTrace: Reflect.get(Error, "prepareStackTrace") };
   Error.stackTraceLimit = limit + 2;
   Error.prepareStackTrace = (_, sites) =>
-    sites.slice(2).map((site) => `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`);
+    sites
+      .slice(2)
+      .filter((site) => which === "all" || !site.isAsync())
+      .map((site) => `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`);
   try {
     const sites: unknown = new Error("callers").stack;
     return Array.isArray(sites) ? (sites as string[]) : [];

@@ -4,6 +4,8 @@ import { hostsOf } from "../../sim/faults/table.ts";
 import type { EventLog } from "../../sim/timeline/event-log.ts";
 import { ERROR_EXITS } from "../../sim/timeline/event-log.ts";
 import { hostsIn } from "../../sim/timeline/subjects-in-text.ts";
+import type { Call } from "../../sim/workload/history.ts";
+import { mayChangeTree, pathsOf } from "../../sim/workload/history.ts";
 import type { UnsentCall } from "../../viewer/record/candidates.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { LIVENESS, lostIn, ONE_AT_A_TIME } from "../base/violation.ts";
@@ -14,10 +16,17 @@ import { causesIn } from "./evidence.ts";
 import { missedNodesIn } from "./missed-nodes.ts";
 import { missedWatchesAmong } from "./missed-watches.ts";
 import type { Strike } from "./nearby-requests.ts";
-import { candidatesIn } from "./nearby-requests.ts";
+import { candidatesIn, processesHitBy } from "./nearby-requests.ts";
+import { recipeCausesIn } from "./recipe-causes.ts";
+import type { RecipeLog } from "./recipe-log.ts";
 import { fatalErrorOf } from "./thrown-errors.ts";
 
-export function knownCausesOf(runner: Runner, eventLog: EventLog, unsent: readonly UnsentCall[]): Run["causes"] {
+export function knownCausesOf(
+  runner: Runner,
+  eventLog: EventLog,
+  unsent: readonly UnsentCall[],
+  recipes: RecipeLog | undefined,
+): Run["causes"] {
   const { evidence, violation, clients } = runner;
   const { history } = eventLog;
   if (evidence === undefined || violation === undefined) return undefined;
@@ -42,24 +51,59 @@ export function knownCausesOf(runner: Runner, eventLog: EventLog, unsent: readon
   // The body only checks what the processes have done.
   const suspects = namesProcesses ? named : ran.filter((name) => name !== TEST);
   const error = fatalErrorOf(runner, evidence);
-  return (operations, changes) => ({
-    ...causesIn(
+  const isOfLock = (call: Call | UnsentCall): boolean => recipes?.isOfLock(call) === true;
+  const isInBackground = (call: Call | UnsentCall): boolean => recipes?.isInBackground(call) === true;
+  const ofLocks = new Set(history.calls.filter(isOfLock));
+  const nearby = {
+    history,
+    faults,
+    processes,
+    at,
+    ofLocks,
+    unsent: unsent.filter((call) => !isOfLock(call)),
+    background: new Set([...history.calls, ...unsent].filter(isInBackground)),
+  };
+  const clues = {
+    at,
+    faults: faults.map((fault) => ({ at: fault.at, hosts: processesHitBy(history, fault) })),
+    suspects: [...suspects, ...processes],
+    exits: eventLog.serverEvents.filter((event) => event.kind === "ended"),
+    isFinal: !namesProcesses && ran.length === 0 && !evidence.followsCommit,
+  };
+  // A condition may be about the nodes of a lock.
+  const isChecked = (call: Call): boolean =>
+    mayChangeTree(call.request) && pathsOf(call).some((path) => reads.covers(path));
+  const isOwnWrite = (call: Call): boolean =>
+    call.request.op !== "closeSession" && mayChangeTree(call.request) && !ofLocks.has(call) && !isInBackground(call);
+  return (operations, changes) => {
+    const decisive = causesIn(
       namesProcesses || disconnected ? { ...evidence, ran: [] } : evidence,
       operations,
       history.calls,
       disconnected,
-    ),
-    isComplete: !namesProcesses,
-    processes: named,
-    error,
-    missed: missedWatchesAmong(missedNodesIn(history.connections, changes, at), {
-      suspects,
-      reads,
-      calls: history.calls,
-      operations,
-    }),
-    candidates: candidatesIn({ history, operations, unsent, faults, processes, at }),
-  });
+    );
+    const calls = new Set([...decisive.calls].filter((call) => !ofLocks.has(call) || isChecked(call)));
+    const writes = operations.txns.flatMap(({ call, error }) =>
+      call !== undefined && error === undefined && isOwnWrite(call) ? call : [],
+    );
+    const missed = missedNodesIn(history.connections, changes, at).filter(({ request }) => !ofLocks.has(request));
+    const requests = candidatesIn({ ...nearby, operations });
+    const ofRecipes = recipeCausesIn(recipes ?? { errors: [], contentions: [] }, {
+      ...clues,
+      calls: [...calls],
+      writes,
+    });
+    return {
+      ...decisive,
+      calls,
+      ofLocks: new Set([...ofLocks].filter((call) => !calls.has(call))),
+      isComplete: !namesProcesses,
+      processes: named,
+      error,
+      missed: missedWatchesAmong(missed, { suspects, reads, calls: history.calls, operations }),
+      candidates: { ...requests, ...ofRecipes, first: [...ofRecipes.first, ...requests.first] },
+    };
+  };
 }
 
 /** Without the crashes that stand for a process's own exit, and those of the final checks. */

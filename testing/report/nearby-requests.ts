@@ -11,6 +11,7 @@ import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import { mayChangeTree, pathsOf } from "../../sim/workload/history.ts";
 import type { Candidate, Candidates, UnsentCall } from "../../viewer/record/candidates.ts";
+import { watchesOfLocks } from "../../viewer/record/lock-requests.ts";
 
 export interface Strike {
   readonly at: Micros;
@@ -21,6 +22,10 @@ export interface Surroundings {
   readonly history: ClientEvents;
   readonly operations: Operations;
   readonly unsent: readonly UnsentCall[];
+  /** The requests inside locks and elections, which are no candidates. */
+  readonly ofLocks: ReadonlySet<Call>;
+  /** The calls with which recipes keep a cache or a node up to date. */
+  readonly background: ReadonlySet<Call | UnsentCall>;
   readonly faults: readonly Strike[];
   /** The processes whose last requests matter. */
   readonly processes: readonly string[];
@@ -38,11 +43,11 @@ const TRIGGERED: Micros = 5000;
 /** Candidates by rank, the most telling first. */
 type Ranks = readonly (readonly (Candidate | undefined)[])[];
 
-export function candidatesIn(run: Surroundings): Candidates {
+export function candidatesIn(run: Surroundings): Pick<Candidates, "first" | "further"> {
   const requests = new Requests(run);
   const faults = run.faults.filter(({ at }) => at <= run.at).reverse();
   const around = (fault: Strike): Ranks[] =>
-    requests.processesHitBy(fault).map((name) => requests.around(name, fault.at));
+    processesHitBy(run.history, fault).map((name) => requests.around(name, fault.at));
   const all: Ranks[] = [
     [[requests.neverSent(), ...requests.lost()]],
     ...faults.slice(0, FAULTS_MAX).flatMap(around),
@@ -55,6 +60,16 @@ export function candidatesIn(run: Surroundings): Candidates {
   return { first: first!, further: further.flat() };
 }
 
+/** Those that the fault names, or else the clients of its servers. */
+export function processesHitBy({ calls, connections }: ClientEvents, { at, hosts }: Strike): string[] {
+  const named = hosts.filter((host) => connections.some(({ client }) => client === host));
+  const servers = new Map(connections.filter(({ began }) => began <= at).map((one) => [one.client, one.server]));
+  const served = [...servers].flatMap(([client, server]) => (hosts.includes(server) ? client : []));
+  const isOpen = (name: string): boolean =>
+    calls.findLast(({ client, asked }) => client === name && asked <= at)?.request.op !== "closeSession";
+  return (named.length > 0 ? named : served.filter(isOpen)).slice(0, PROCESSES_MAX);
+}
+
 class Requests {
   readonly #run: Surroundings;
   readonly #calls: readonly Call[];
@@ -65,7 +80,9 @@ class Requests {
 
   constructor(run: Surroundings) {
     this.#run = run;
-    this.#calls = run.history.calls.filter(({ asked, request }) => asked <= run.at && request.op !== "closeSession");
+    this.#calls = run.history.calls.filter(
+      (call) => call.asked <= run.at && call.request.op !== "closeSession" && !run.ofLocks.has(call),
+    );
     const ephemerals = new DefaultMap<bigint, Set<string>>(() => new Set());
     for (const { call, error } of run.operations.txns) {
       if (call === undefined || call.asked > run.at || error !== undefined || !mayChangeTree(call.request)) continue;
@@ -75,7 +92,7 @@ class Requests {
       if (request.op === "create" && request.mode?.startsWith("ephemeral")) ephemerals.of(session).add(nodes.at(-1)!);
       this.#nodes.set(call, nodes);
     }
-    this.#writes = [...this.#nodes.keys()];
+    this.#writes = [...this.#nodes.keys()].filter((call) => !run.ofLocks.has(call));
   }
 
   /** The last write that failed in its client, and that its process did not repeat. */
@@ -102,31 +119,27 @@ class Requests {
     return this.#calls.filter((call) => changesNodes(call) && isLost(call)).slice(-LOST_MAX);
   }
 
-  /** Those that the fault names, or else the clients of its servers. */
-  processesHitBy({ at, hosts }: Strike): string[] {
-    const { connections } = this.#run.history;
-    const named = hosts.filter((host) => connections.some(({ client }) => client === host));
-    const servers = new Map(connections.filter(({ began }) => began <= at).map((one) => [one.client, one.server]));
-    const served = [...servers].flatMap(([client, server]) => (hosts.includes(server) ? client : []));
-    const isOpen = (name: string): boolean =>
-      this.#run.history.calls.findLast(({ client, asked }) => client === name && asked <= at)?.request.op !==
-      "closeSession";
-    return (named.length > 0 ? named : served.filter(isOpen)).slice(0, PROCESSES_MAX);
-  }
-
   /** What a process was doing at a fault, what it did next, and what others wrote to those nodes meanwhile. */
   around(process: string, at: Micros): Ranks {
-    const own = this.#calls.filter(({ client }) => client === process);
+    const { background } = this.#run;
+    const all = this.#calls.filter(({ client }) => client === process);
+    const isRoutine = (call: Call): boolean => background.has(call) && (!changesNodes(call) || call.answered <= at);
+    const own = all.every((call) => background.has(call)) ? all : all.filter((call) => !isRoutine(call));
     const index = own.findLastIndex(({ asked }) => asked <= at);
     const [before, hit, next, afterNext] = [own[index - 1], own[index], own[index + 1], own[index + 2]];
     const wasUnderWay = hit !== undefined && hit.answered > at;
+    const isOfLock = watchesOfLocks(this.#run.history.calls, this.#run.ofLocks);
     const events = this.#run.history.connections
       .filter(({ client }) => client === process)
       .flatMap(({ heard }) => heard.filter((one) => one.kind === "event"))
+      .filter(({ path }) => !isOfLock(process, path))
       .map((event) => ({ lane: process, at: event.at }));
     const earlier = events.findLast((event) => event.at <= at && event.at >= (before?.asked ?? 0));
     const later = events.find((event) => event.at > at);
-    const unsent = this.#run.unsent.filter((call) => call.lane === process && call.at >= at && call.at <= this.#run.at);
+    const unsent = this.#run.unsent.filter(
+      (call) =>
+        call.lane === process && call.at >= at && call.at <= this.#run.at && (call.isWrite || !background.has(call)),
+    );
     const from = (wasUnderWay ? before : hit)?.asked ?? at;
     const until = (wasUnderWay && hit.answered !== Infinity ? hit : next)?.answered ?? Infinity;
     const meanwhile = this.#writes.filter(

@@ -15,10 +15,11 @@ import type { Weight } from "../../sim/timeline/interval.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf, formatRequest } from "../../sim/timeline/operations.ts";
 import { formatTimeline, missedOf, buildTimeline } from "../../sim/timeline/timeline.ts";
+import type { Call } from "../../sim/workload/history.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
 import { renderPage } from "../../viewer/html.ts";
 import type { UnsentCall } from "../../viewer/record/candidates.ts";
-import { causesOf } from "../../viewer/record/causes.ts";
+import { causesOf, recipeCausesOf } from "../../viewer/record/causes.ts";
 import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
@@ -27,6 +28,7 @@ import { LIVENESS, wordingOf } from "../base/violation.ts";
 import { captureOutput } from "./console-output.ts";
 import { refusedAmong } from "./evidence.ts";
 import { knownCausesOf } from "./known-causes.ts";
+import { RecipeLog } from "./recipe-log.ts";
 import { RequestPlaces } from "./request-places.ts";
 import { formatPlace } from "./thrown-errors.ts";
 import { readSettings } from "../base/settings.ts";
@@ -39,6 +41,7 @@ import { withSubjects } from "../../sim/timeline/subjects-in-text.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
+const RECIPE_EVENTS_MAX = 12;
 const PRINTED_MAX = 200;
 
 export class Recorder implements RunObserver {
@@ -50,6 +53,7 @@ export class Recorder implements RunObserver {
   readonly listeners: readonly Observer[] = [this.#eventLog, this.#diskContents];
   #probe: Probe | undefined;
   #places: RequestPlaces | undefined;
+  #recipes: RecipeLog | undefined;
   #runner: Runner | undefined;
   #simulator: Simulator | undefined;
 
@@ -88,6 +92,8 @@ export class Recorder implements RunObserver {
     runtime.withPlace = this.#places.withPlace;
     runtime.traffic = new TrafficLog(history, this.#places.placeOf);
     runtime.resumedAt = this.#places.resumedAt;
+    this.#recipes = new RecipeLog(this.#eventLog, this.#places);
+    runtime.recipeListenerOf = this.#recipes.listenerOf;
     runner.onLog((process, text, source) => {
       const thrown = source === "error" ? runner.supervisorOf(process).thrown : undefined;
       this.#eventLog.said(process, thrown === undefined ? text : text + formatPlace(thrown), source);
@@ -97,7 +103,7 @@ export class Recorder implements RunObserver {
   report(file: string | undefined, name: string, outcome: Outcome): RunReport {
     const { events, lasted, violation } = outcome;
     const end = `${events} events in ${lasted} ms of virtual time`;
-    const ending = { ...outcome, end, unsent: this.#places!.unsent };
+    const ending = { ...outcome, end, unsent: this.#places!.unsent, recipes: this.#recipes! };
     const { timeline, page } = reportRun(file, name, this.#runner!, this.#eventLog, ending, this.#probe);
     const hung = violation?.property === LIVENESS ? this.#runner!.unfinished : [];
     return { timeline: [timeline, ...hung.flatMap((process) => this.#formatLastReply(process))].join("\n"), page };
@@ -106,7 +112,8 @@ export class Recorder implements RunObserver {
   /** A process that hangs is often retrying one request. */
   #formatLastReply(process: string): string[] {
     const { calls, connections } = this.#eventLog.history;
-    const call = calls.findLast(({ client, answered }) => client === process && answered !== Infinity);
+    const isHeartbeat = (one: Call): boolean => one.request.op === "multi" && this.#recipes!.isOfLock(one);
+    const call = calls.findLast((one) => one.client === process && one.answered !== Infinity && !isHeartbeat(one));
     if (call === undefined) return [];
     const { request } = call;
     const node = "path" in request ? this.#runner!.backend.tree(request.path).get(request.path) : undefined;
@@ -120,6 +127,7 @@ interface Ending extends Pick<Outcome, "violation" | "faults"> {
   /** Summarizes the size of the run. */
   readonly end: string;
   readonly unsent?: readonly UnsentCall[];
+  readonly recipes?: RecipeLog;
 }
 
 interface RunReport {
@@ -137,19 +145,22 @@ export function reportRun(
   ending: Ending,
   probe?: Probe,
 ): RunReport {
-  let { timeline } = runOf(name, runner, eventLog, ending, readSettings(process.env).fullTimeline);
+  const { unsent = [], recipes } = ending;
+  const timelineWith = (listed?: ReadonlySet<RunEvent>): Run["timeline"] =>
+    runOf(name, runner, eventLog, ending, readSettings(process.env).fullTimeline, listed).timeline;
+  let timeline: Run["timeline"] | undefined;
   let page = `Run page: ${file}`;
   try {
     const run = runOf(name, runner, eventLog, { ...ending, end: "no violation" }, true);
-    const recording = recordRun({ ...run, probe, causes: knownCausesOf(runner, eventLog, ending.unsent ?? []) });
-    timeline = { ...timeline, causes: causesOf(recording) };
+    const recording = recordRun({ ...run, probe, causes: knownCausesOf(runner, eventLog, unsent, recipes) });
+    timeline = { ...timelineWith(recipeCausesOf(recording)), causes: causesOf(recording) };
     if (file === undefined) return { timeline: formatTimeline(timeline), page: "" };
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, renderPage({ recording }));
   } catch (error) {
     page = `The run page cannot be written: ${(error as Error).message}`;
   }
-  return { timeline: formatTimeline(timeline), page };
+  return { timeline: formatTimeline(timeline ?? timelineWith()), page };
 }
 
 /** The healings that follow another one, with no fault between them. */
@@ -161,12 +172,22 @@ function repeatedHealings(eventLog: EventLog, { coverage }: Runner): Set<RunEven
   return new Set(faults.filter(({ fault }, i) => fault.kind === "heal" && faults[i - 1]?.fault.kind === "heal"));
 }
 
+/** A service may take a lock hundreds of times, which would displace the other lines of a short timeline. */
+function routineEvents(eventLog: EventLog, listed: ReadonlySet<RunEvent>): RunEvent[] {
+  const others = eventLog.serverEvents.filter(
+    (event) => event.kind === "said" && event.source === "recipe" && !listed.has(event),
+  );
+  return others.length > RECIPE_EVENTS_MAX ? others : [];
+}
+
+/** `listed`: the events of recipes that are among the causes. */
 function runOf(
   name: string,
   runner: Runner,
   eventLog: EventLog,
   { violation, faults, end }: Ending,
   full: boolean,
+  listed: ReadonlySet<RunEvent> = new Set(),
 ): Run {
   const described = scenario({
     name,
@@ -183,8 +204,9 @@ function runOf(
   const firstError = eventLog.events().find((event) => event.kind === "said" && event.source === "error");
   // Highlight the first error and the injected faults, but not the crashes that only implement a restart.
   const weightOf = (event: RunEvent): Weight | undefined => {
-    if (event === firstError || (event.kind === "fault" && hits.has(event.scheduled))) return "key";
-    return event.kind === "said" && event.source === "console" ? "minor" : undefined;
+    if (event === firstError || listed.has(event) || (event.kind === "fault" && hits.has(event.scheduled)))
+      return "key";
+    return event.kind === "said" && (event.source === "console" || event.source === "recipe") ? "minor" : undefined;
   };
   const isOfInterest = (path: string): boolean => runner.treeReads.covers(path) || violation!.what.includes(path);
   const ending = {
@@ -194,7 +216,7 @@ function runOf(
     struck: struck.length,
     keyTxns: runner.treeReads.writesAmong,
     keyCalls: violation === undefined ? [] : refusedAmong(eventLog.history.calls, isOfInterest),
-    omitted: repeatedHealings(eventLog, runner),
+    omitted: new Set([...repeatedHealings(eventLog, runner), ...(full ? [] : routineEvents(eventLog, listed))]),
   };
   const timeline = {
     ...buildTimeline(described, eventLog, ending, full ? { full } : { toldMax: FULL_REQUESTS_MAX, weightOf }),

@@ -11,7 +11,7 @@ import type { Call } from "../../sim/workload/history.ts";
 import type { UnsentCall } from "../../viewer/record/candidates.ts";
 import { RUNNING } from "../platform/context.ts";
 import { isBelow } from "../base/tree.ts";
-import { UserPlaces } from "./user-places.ts";
+import { directCaller, UserPlaces } from "./user-places.ts";
 
 const START = "vivarium:request:start";
 const END = "vivarium:request:end";
@@ -28,6 +28,8 @@ interface OpenCall {
   /** With the chroot. */
   readonly path: string | undefined;
   readonly place: string | undefined;
+  /** See {@link directCaller}. */
+  readonly caller: string | undefined;
   /** Its latest request. */
   sent?: Call;
 }
@@ -42,6 +44,8 @@ export class RequestPlaces {
   readonly #now: () => Micros;
   /** The calls that failed before they were sent, for lack of a connection or a session. */
   readonly unsent: UnsentCall[] = [];
+  /** Where each call of Vivarium's client comes from. */
+  readonly origins: Map<Call | UnsentCall, Pick<OpenCall, "caller" | "place">> = new Map();
 
   constructor(now: () => Micros) {
     this.#now = now;
@@ -53,6 +57,10 @@ export class RequestPlaces {
     unsubscribe(START, this.#onStart);
     unsubscribe(END, this.#onEnd);
     this.#places.stop();
+  }
+
+  current(): string | undefined {
+    return this.#places.current();
   }
 
   readonly resumedAt = (process: object): string | undefined => this.#places.resumedAt(process);
@@ -72,8 +80,14 @@ export class RequestPlaces {
 
   /** Call it while the request is being sent. */
   readonly placeOf = (call: Call): string | undefined => {
+    const open = call.request.op === "closeSession" ? undefined : this.#openCallOf(call);
+    if (open === undefined) return this.#placeOfEvent;
+    this.origins.set(call, open);
+    return open.place;
+  };
+
+  #openCallOf(call: Call): OpenCall | undefined {
     const { request, session } = call;
-    if (request.op === "closeSession") return this.#placeOfEvent;
     const process = RUNNING.getStore();
     const all = (process && this.#open.get(process)?.values()) ?? [];
     const path = "path" in request ? request.path : undefined;
@@ -82,16 +96,15 @@ export class RequestPlaces {
     for (const open of all) {
       if (open.client.session.id !== session) continue;
       const isSame = open.op === request.op && open.path === path;
-      if (isSame && open.sent === undefined) return ((open.sent = call), open.place);
+      if (isSame && open.sent === undefined) return ((open.sent = call), open);
       if (isSame && open.sent!.asked < call.asked) retried ??= open;
       // A recursive call, and the check before a retry, also make requests for the nodes above and below.
       if (open.path !== undefined && (path === undefined || isBelow(path, open.path) || isBelow(open.path, path)))
         related ??= open;
     }
     if (retried !== undefined) retried.sent = call;
-    const open = retried ?? related;
-    return open === undefined ? this.#placeOfEvent : open.place;
-  };
+    return retried ?? related;
+  }
 
   readonly #onStart = (message: unknown): void => {
     const process = RUNNING.getStore();
@@ -106,6 +119,7 @@ export class RequestPlaces {
       op: OPS[method] ?? method,
       path: typeof path === "string" ? onServer(client.chroot, path) : undefined,
       place: this.#places.current(),
+      caller: directCaller(),
     });
   };
 
@@ -121,10 +135,11 @@ export class RequestPlaces {
     const label = `calls ${call}: ${code}, and the request is not sent${open.place ? `, at ${open.place}` : ""}`;
     const { process: lane, op, path } = open;
     this.unsent.push({ lane, at: this.#now(), label: printable(label), op, path, isWrite: WRITES.has(op) });
+    this.origins.set(this.unsent.at(-1)!, open);
   };
 }
 
-function onServer(chroot: string, path: string): string {
+export function onServer(chroot: string, path: string): string {
   if (chroot === "" || chroot === "/") return path;
   return path === "/" ? chroot : chroot + path;
 }

@@ -86,6 +86,11 @@ export function lineIn(stack: string): string | undefined {
   return placeIn(frames.slice(0, end < 0 ? undefined : end).join("\n"))?.replace(/:\d+$/, "");
 }
 
+/** `file:line:column` of the user's code on the stack, without those that only await. Undefined if there is none. */
+export function directCaller(): string | undefined {
+  return callers(REQUEST_FRAMES, "synchronous").find((site) => isUserSite(site) || isOfTorture(site));
+}
+
 function isOfRun(site: string): boolean {
   return RUN_FILE.test(site) && isOwnFile(site);
 }

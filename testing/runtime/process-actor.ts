@@ -11,6 +11,7 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { ClientHost } from "../../core/client/zookeeper.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { isFinal } from "../../core/client/events.ts";
+import type { RecipeListener } from "../../core/client/recipe-listener.ts";
 import { ChildActor } from "./child-actor.ts";
 import { ClockReadings } from "./clock-readings.ts";
 import { Deliveries } from "./deliveries.ts";
@@ -171,6 +172,10 @@ export class ProcessActor implements Actor {
   }
   noteCleanup(): void {
     this.hasCleanup = true;
+  }
+  /** The recipes tell it of their locks and errors. */
+  get recorder(): RecipeListener | undefined {
+    return this.#runtime.recipeListenerOf?.(this);
   }
   notePause(): void {
     if (this.alive && !this.isPaused) this.#frozenAt = this.now;

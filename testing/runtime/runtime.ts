@@ -4,6 +4,7 @@
  */
 import { AsyncResource } from "node:async_hooks";
 import { NotSimulatedError } from "../base/errors.ts";
+import type { RecipeListener } from "../../core/client/recipe-listener.ts";
 import type { Addresses } from "./addresses.ts";
 import { PendingImports } from "./pending-imports.ts";
 import type { FileHistory } from "./file-history.ts";
@@ -101,6 +102,8 @@ export class Runtime<Process extends RunningProcess> {
   withPlace: (<T>(event: (cx: T) => void) => (cx: T) => void) | undefined;
   /** In a recorded run: the line of the user's code at which a process last resumed. */
   resumedAt: ((process: object) => string | undefined) | undefined;
+  /** In a recorded run: listens to the recipes of a process. */
+  recipeListenerOf: ((process: Process) => RecipeListener) | undefined;
   /** The run has ended; late callbacks have no effect. */
   over = false;
   readonly names: Addresses;

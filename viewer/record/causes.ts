@@ -6,6 +6,7 @@
 import { seconds } from "../../sim/base/text.ts";
 import { TOGETHER } from "../../sim/timeline/span.ts";
 import { formatZxid, OPERATOR } from "../../sim/base/names.ts";
+import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Operation } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import type { Item, Recording } from "../recording.ts";
@@ -18,6 +19,8 @@ import type { Subjects } from "../../sim/base/finding.ts";
 /** What a checker knows about the causes of its violation. */
 export interface KnownCauses {
   readonly calls: ReadonlySet<Call>;
+  /** The requests inside locks and elections. What they achieve is listed in their place. */
+  readonly ofLocks: ReadonlySet<Call>;
   /** Transactions without a request, such as a session's expiry. */
   readonly serverTxns: readonly Operation[];
   /** The processes whose step broke the property, and the time of that step. */
@@ -64,6 +67,11 @@ export function causesOf({ items }: Recording): { readonly at: number; readonly 
       if (hasLateReply) return { at, text: `${lane} ${label} (until ${seconds(end)})` };
       return { at, text: kind === "fault" ? label : `${lane}${kind === "watch" ? ":" : ""} ${label}` };
     });
+}
+
+/** The events of recipes among the numbered causes. */
+export function recipeCausesOf({ items }: Recording): Set<RunEvent> {
+  return new Set(items.flatMap((item) => (item.cause === "step" && factOf(item, "recipe")?.event) || []));
 }
 
 /** `items` are in order of time. `named` are the violation's lanes. */

@@ -1,4 +1,5 @@
 /** What an item stands for. Causes are chosen by these facts, because a label may hold any text of the user. */
+import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Item } from "../recording.ts";
 
 export interface Fact {
@@ -14,11 +15,16 @@ export interface Fact {
     | "notification"
     /** A change that came after its one-shot watch had fired. */
     | "changeAfterFiring"
+    | "changeWithoutEvent"
     /** The band of an injected fault. */
     | "injected"
     /** A process throws, or exits with a code other than 0. */
-    | "errorExit";
-  /** Of a watch or a change. */
+    | "errorExit"
+    /** A recipe passes an error to `onError`, or takes a step with a lock. */
+    | "recipe";
+  /** Of a recipe. */
+  readonly event?: RunEvent;
+  /** Of a watch, a watch event or a change. */
   readonly path?: string;
   /** The owner of an expired session. */
   readonly client?: string;
@@ -40,6 +46,11 @@ export function withFact(item: Item, fact: Fact | undefined): Item {
 export function factOf(item: Item, type: Fact["type"]): Fact | undefined {
   const fact = facts.get(item);
   return fact?.type === type ? fact : undefined;
+}
+
+/** The node of a watch, a watch event or a change. */
+export function pathOf(item: Item): string | undefined {
+  return facts.get(item)?.path;
 }
 
 export function hasFact(item: Item, type: Fact["type"]): boolean {

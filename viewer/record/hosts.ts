@@ -59,6 +59,7 @@ export class HostItems {
       case "repair":
         return this.#point(event.host, at, event.text, event.mark === "repairStarted" ? HISTORY : undefined);
       case "said":
+        if (event.source === "recipe") return this.#point(event.host, at, event.text, { type: "recipe", event });
         return this.#onLog(event.host, at, event.text, event.source);
       case "connected": {
         const { client, server, session } = event.connection;

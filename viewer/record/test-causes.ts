@@ -10,6 +10,7 @@ import type { Commit } from "./commits.ts";
 import { formatUnanswered, isLate, lateCommitItem } from "./commits.ts";
 import { factOf } from "./facts.ts";
 import { insertInOrder } from "./insert.ts";
+import { itemsOfLocks } from "./lock-requests.ts";
 import { nameDeletedNodes, requestLabel } from "./requests.ts";
 import type { Change } from "./watches.ts";
 
@@ -31,6 +32,21 @@ export interface FailedRun {
 
 /** May add items. */
 export function markTestCauses(run: FailedRun, known: KnownCauses): void {
+  const { items, requests } = run;
+  const hidden = itemsOfLocks(items, requests, known.ofLocks);
+  const others = items.filter((item) => !hidden.has(item));
+  const old = new Set(others);
+  markAmong({ ...run, items: others }, known);
+  // An added item goes before the same item as among the others.
+  for (const [i, item] of [...others.entries()].reverse()) {
+    if (old.has(item)) continue;
+    const next = others[i + 1];
+    if (next?.at === item.at) items.splice(items.indexOf(next), 0, item);
+    else insertInOrder(items, item);
+  }
+}
+
+function markAmong(run: FailedRun, known: KnownCauses): void {
   const { items, requests, open, servers, at, subjects, named } = run;
   const blamed = [...known.calls].map((call) => requests.get(call)!);
   markKnownCauses(items, at, known, blamed, named, open, servers);

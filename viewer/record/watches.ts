@@ -82,7 +82,7 @@ export function watchItems(connections: readonly Connection[], { changes, closed
       if (one.kind === "event") {
         const label = `receives ${eventName(one.type)} ${one.path}`;
         const item: Item = { kind: "watch", lane, at, label, ...(zxid > 0 && { zxid: formatZxid(zxid) }) };
-        items.push(withFact(item, { type: "notification" }));
+        items.push(withFact(item, { type: "notification", path: one.path }));
         for (const watch of watches.values()) {
           if (!watch.armed || !triggers(watch, one)) continue;
           watch.delivered.add(zxid);
@@ -138,6 +138,6 @@ function unseenBy(watch: Registration, changes: readonly Change[]): Item[] {
       const why = zxid > fired ? "the one-shot watch had fired" : "no event arrived";
       const label = `never saw ${eventName(type)} ${path} (${formatZxid(zxid)}): ${why}`;
       const item: Item = { kind: "watch", lane: watch.item.lane, at, label, tone: "bad", zxid: formatZxid(zxid) };
-      return withFact(item, zxid > fired ? { type: "changeAfterFiring", path } : undefined);
+      return withFact(item, zxid > fired ? { type: "changeAfterFiring", path } : { type: "changeWithoutEvent", path });
     });
 }
