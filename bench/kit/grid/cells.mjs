@@ -65,6 +65,13 @@ const FAULTY = [
   ["persistent-watch-gap", "apache", 10],
   ["recreated-node", "tick", 4],
   ["retry-in-new-session", "apache", 4],
+  // Whole services on several recipes.
+  ["build-farm:take-repeated", "default", 2],
+  ["build-farm:own-claim-ignored", "default", 2],
+  ["build-farm:requeue-drops-number", "default", 2],
+  ["rollout:hold-fails-open", "default", 2],
+  ["rollout:slot-freed-twice", "default", 2],
+  ["rollout:resume-skips-install", "default", 2],
 ];
 
 const CORRECT = [
@@ -88,6 +95,8 @@ const CORRECT = [
   ["discarded-part", "tick", 4],
   ["orphaned-contender", "default", 2],
   ["latch-reset", "default", 2],
+  ["build-farm", "default", 2],
+  ["rollout", "default", 2],
 ];
 
 export const CELLS = FAULTY.map((row) => cellOf(row, false));

@@ -7,9 +7,11 @@ import {
   underLock,
 } from "../../../test/testing/search/production-programs.ts";
 import { collect } from "../reported/harness.mjs";
+import * as buildFarm from "./programs/build-farm.mjs";
 import { recipeLock, tutorialLock } from "./programs/locks.mjs";
 import { registersOnce } from "./programs/registration.mjs";
 import { dropsResult } from "./programs/result.mjs";
+import * as rollout from "./programs/rollout.mjs";
 import { checksAfterSync, checksWithoutSync } from "./programs/submissions.mjs";
 
 const LIVENESS = /^everybody gets done: /;
@@ -41,6 +43,12 @@ function reported(name, bug) {
   return { bug, body: ({ isFixed }) => collect(name, isFixed, () => import(`../reported/${name}.mjs`)) };
 }
 
+/** A program for each bug of a whole service, and one for its fixed form. */
+function ofService(name, { BUGS, service }) {
+  const faulty = Object.entries(BUGS).map(([one, bug]) => [`${name}:${one}`, { bug, body: () => service(one) }]);
+  return { [name]: { body: () => service(undefined) }, ...Object.fromEntries(faulty) };
+}
+
 export const PROGRAMS = {
   "unsynced-check": { bug: /^two jobs: /, body: checksWithoutSync },
   "late-write": { bug: /^two jobs: /, body: checksAfterSync },
@@ -59,5 +67,7 @@ export const PROGRAMS = {
   "unfenced-write": { bug: /^the offset never goes back: /, body: ({ isFixed }) => advancesOffset(isFixed) },
   "tutorial-lock": { body: tutorialLock },
   "recipe-lock": { body: recipeLock },
+  ...ofService("build-farm", buildFarm),
+  ...ofService("rollout", rollout),
   ...Object.fromEntries(Object.entries(REPORTED).map(([name, bug]) => [name, reported(name, bug)])),
 };

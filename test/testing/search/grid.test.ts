@@ -9,9 +9,9 @@ import { Table } from "../../../bench/kit/grid/table.mjs";
 const build = (outcomeOf) => ({ search: async (_cell, seed) => outcomeOf(seed) });
 const missing = (seeds) => build((seed) => ({ kind: seeds.includes(seed) ? "passed" : "found" }));
 
-test("the grid has 48 cells and 20 twins, each with its own name", () => {
-  expect([CELLS.length, TWINS.length]).toEqual([48, 20]);
-  expect(new Set([...CELLS, ...TWINS].map(({ name }) => name)).size).toBe(68);
+test("the grid has 54 cells and 22 twins, each with its own name", () => {
+  expect([CELLS.length, TWINS.length]).toEqual([54, 22]);
+  expect(new Set([...CELLS, ...TWINS].map(({ name }) => name)).size).toBe(76);
 });
 
 test("the 20 fresh seeds follow the five first ones", () => {

@@ -211,7 +211,7 @@ const numbers = (isFenced) => async (world) => {
     };
     const onElected = async (term) => {
       for (; term.held; await sleep(200)) {
-        const { data } = await (await sessions.current()).getData("/number");
+        const { data } = await (await sessions.current()).getData("/number", { encoding: "utf8" });
         while (!(await retry(() => store(term, Number(data) + 1)).catch(ignore("SESSIONEXPIRED"))));
       }
     };
