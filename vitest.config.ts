@@ -52,6 +52,8 @@ const FIRST = "test/testing/runtime/real-work.test.ts";
 const SLOW = "test/**/*.slow.test.ts";
 /** For the projects whose files share a thread. */
 const LEFT_RUNNING = "test/support/left-running.ts";
+/** Also for those projects, as the manual advises: no file's modules keep a real clock for a later simulation. */
+const REGISTER = "test/support/register.ts";
 /** `vivarium chaos` needs POSIX signals, and refuses to run on Windows. The container image is for Linux. */
 const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**", "test/net/container/**"] : [];
 
@@ -88,14 +90,14 @@ export default defineConfig({
           // Files of one thread share what they have imported, compiled as it is. No module keeps anything that another
           // test could notice.
           isolate: false,
-          setupFiles: [LEFT_RUNNING],
+          setupFiles: [REGISTER, LEFT_RUNNING],
         },
       },
       { extends: true, plugins: [builtModules], test: { name: "first", include: [FIRST] } },
       {
         extends: true,
         plugins: [builtModules],
-        test: { name: "slow", include: [SLOW], isolate: false, setupFiles: [LEFT_RUNNING] },
+        test: { name: "slow", include: [SLOW], isolate: false, setupFiles: [REGISTER, LEFT_RUNNING] },
       },
     ],
   },

@@ -1,7 +1,7 @@
 /**
  * `vivarium/testing/register`: patches Node's clocks, randomness and network for simulated processes.
  * `vivarium/testing` loads it. Load it first if the code under test captures a function on import, as in `const { now }
- * = Date`.
+ * = Date`. Otherwise a process that calls such a function fails its test.
  *
  * ```sh
  * node --import vivarium/testing/register --test
@@ -9,7 +9,10 @@
  *
  * The import fails if this version of Node lacks an internal function that the kit patches.
  */
-import { installGlobals } from "./runtime/globals.ts";
+// These two look at Node before anything else is loaded or patched.
+import "./platform/load-order.ts";
+import "./runtime/kept-functions.ts";
+import { installGlobals, keepDate } from "./runtime/globals.ts";
 import { installBuiltins } from "./runtime/builtins.ts";
 import { observeNodeAssert } from "./runners/node-assert.ts";
 
@@ -18,3 +21,5 @@ if ("bun" in process.versions)
 observeNodeAssert();
 installGlobals();
 installBuiltins();
+// As a setup file of vitest, this module runs again before each test file.
+keepDate();

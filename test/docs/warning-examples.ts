@@ -38,6 +38,7 @@ const UNDECIDED = {
 const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
   "session-shortened": { requested: 30_000, granted: 2000 },
   "outdated-session": { requested: 30_000, granted: 2000 },
+  "real-function": { called: "Date.now" },
   "session-outlasts-faults": { granted: 30_000 },
   "session-outlasts-period": { granted: 30_000, needed: 45_000 },
   "session-outlasts-any-period": { granted: 60_000, role: undefined },

@@ -10,7 +10,7 @@ export interface Task {
   readonly type: string;
   readonly file?: Task;
   readonly tasks?: readonly Task[];
-  readonly result?: { readonly state: string };
+  readonly result?: { readonly state: string; readonly startTime?: number };
   readonly context?: {
     readonly expect: object;
     /** The test has read `expect` from its context. */
@@ -34,8 +34,10 @@ export interface VitestExports {
 
 interface WorkerState {
   readonly current?: Task;
+  /** The test file. Under `isolate: false`, one worker runs several in turn. */
+  readonly filepath?: string;
   readonly evaluatedModules?: {
-    readonly idToModuleMap: ReadonlyMap<string, unknown>;
+    readonly idToModuleMap: ReadonlyMap<string, { readonly evaluated?: boolean; readonly promise?: object }>;
     getModuleSourceMapById?(id: string): object | null;
   };
   readonly resolvingModules?: ReadonlySet<string>;
@@ -63,6 +65,11 @@ export function vitestWorker(): WorkerState | undefined {
 export function runningTests(task: Task | undefined = vitestWorker()?.current?.file): Task[] {
   if (task?.type === "test") return task.result?.state === "run" ? [task] : [];
   return task?.tasks?.flatMap((child) => runningTests(child)) ?? [];
+}
+
+/** Whether a test of the file has begun. */
+export function hasBegunTest(task: Task): boolean {
+  return task.type === "test" ? task.result?.startTime !== undefined : (task.tasks?.some(hasBegunTest) ?? false);
 }
 
 /** Notes that this vitest lacks an internal, and what follows from that. Does nothing under another runner. */

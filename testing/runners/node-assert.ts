@@ -11,8 +11,12 @@ import { Origin } from "../runtime/origin.ts";
 
 const ASSERT_FRAME = /^node:(internal\/)?(assert|test_runner)|[/\\](node-assert|runtime[/\\]patch)\.[jt]s:/;
 const REAL = { rejects: assert.rejects, doesNotReject: assert.doesNotReject };
+let isObserved = false;
 
+/** Idempotent. */
 export function observeNodeAssert(): void {
+  if (isObserved) return;
+  isObserved = true;
   // The function `assert` itself cannot be replaced. The constructor of its error assigns this property.
   Object.defineProperty(assert.AssertionError.prototype, "generatedMessage", {
     configurable: true,

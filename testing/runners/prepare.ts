@@ -1,4 +1,6 @@
 /** Adapts the test runner to simulated processes. */
+import { jestListeners } from "../platform/jest.ts";
+import { watchKeptFunctions } from "../runtime/kept-functions.ts";
 import { observeExpects } from "./expect-calls.ts";
 import { simulateNodeWaits } from "./node-test.ts";
 import { isVitest, reportMissing, vitestExports, vitestWorker } from "../platform/vitest.ts";
@@ -7,6 +9,9 @@ import { simulateVitestWaits } from "./vitest-waits.ts";
 
 /** Idempotent. Call it outside the simulation, before the first `await`. */
 export function prepareTestRunner(): void {
+  const endWatch = watchKeptFunctions();
+  // jest loads the kit anew for each test file.
+  if (endWatch !== undefined) jestListeners()?.push(({ name }) => void (name === "teardown" && endWatch()));
   observeExpects();
   if (!isVitest()) return simulateNodeWaits();
   simulateVitestWaits();

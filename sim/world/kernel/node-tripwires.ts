@@ -58,11 +58,16 @@ export function installNodeTripwires(): void {
   if (typeof updateImports === "function") updateImports();
 }
 
+/** Node's own function, if `value` is the trap around it. */
+export function withoutTripwire(value: unknown): unknown {
+  const earlier = Reflect.get(Object(value), INSTALLED) as Installed | undefined;
+  return earlier !== undefined && earlier.trap === value ? earlier.original : value;
+}
+
 function trap(owner: unknown, key: string, guard: (original: object) => object): void {
   const present = (owner as Properties | undefined)?.[key];
   if (typeof present !== "function") return;
-  const earlier = Reflect.get(present, INSTALLED) as Installed | undefined;
-  const original = earlier?.trap === present ? earlier.original : present;
+  const original = withoutTripwire(present) as object;
   const value = guard(original);
   installed.set(value, { trap: value, original });
   // Some of these properties have only a getter.

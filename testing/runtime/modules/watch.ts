@@ -4,7 +4,6 @@ import { realProcess } from "../../platform/platform.ts";
 import { outOfSimulation } from "../../platform/context.ts";
 
 interface Worker {
-  readonly filepath?: string;
   readonly rpc?: { ensureModuleGraphEntry?(file: string, importer: string): Promise<void> };
 }
 
@@ -12,7 +11,8 @@ const reported = new Set<string>();
 
 export function reportDependency(file: string): void {
   if (file.includes("node_modules")) return;
-  const { filepath: test, rpc } = (vitestWorker() ?? {}) as Worker;
+  const test = vitestWorker()?.filepath;
+  const { rpc } = (vitestWorker() ?? {}) as Worker;
   const key = `${test}\0${file}`;
   if (reported.has(key)) return;
   reported.add(key);
