@@ -30,8 +30,7 @@ function runInOrder(files: Record<string, string>, code = 0, settings: object = 
 const KEEPS_CLOCK = `const { now } = Date; export const isOver = (end) => now() >= end;`;
 const LOADS_CLOCK = `import { test } from "vitest"; import "./lease.mjs"; test("a unit test", () => {});`;
 /** Fails in virtual time, and passes by the real clock. */
-const FAULTY = `${IMPORTS}
-  import { isOver } from "./lease.mjs";
+const FAULTY = `${IMPORTS} import { isOver } from "./lease.mjs";
   test("the lease is over", () => once(() => assert(isOver(Date.now() + 1000), "still valid")));`;
 
 test("a module that an earlier file has loaded reads virtual time, or else the test fails and names the setup file", () => {
@@ -68,8 +67,7 @@ const COMMON = `${IMPORTS}
   });
   test("sets no breakpoints, which cost time", () => expect(Object.getOwnPropertyNames(globalThis).join()).not.toContain("__vivarium_"));
   test("assert is patched once", () => expect(assert.throws).toBe((globalThis.firstThrows ??= assert.throws)));`;
-const COUNTS = `
-  import "./service.mjs";
+const COUNTS = `import "./service.mjs";
   const counts = async () => {
     const seen = [];
     await once((world) => {
@@ -82,9 +80,8 @@ const FILES = {
     vi.mock("./counter.mjs", () => ({ next: () => "mock" }));
     test("a mock applies", async () => expect(await counts()).toEqual(["mock", "mock"]));
     test("sets the time", () => void vi.setSystemTime(0).useRealTimers());`,
-  plain: `${COMMON} ${COUNTS}
+  plain: `${COMMON} ${COUNTS} import { isOver } from "./lease.mjs";
     test("another file's mock does not apply", async () => expect(await counts()).toEqual([1, 1]));
-    import { isOver } from "./lease.mjs";
     test("keeps the simulated clock", () => once(() => assert(!isOver(Date.now() + 1))));`,
 };
 

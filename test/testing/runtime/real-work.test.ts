@@ -10,7 +10,7 @@ test("a test that starts a real, unsimulated timer gets a warning even if it pas
     world.process("ann", () => void early.setTimeout(() => {}, 60_000).unref());
   });
   expect((await failureOf(run)).message).toMatch(
-    /^A warning fails this test, because of strict: ann uses a real timer at .*real-work\.test\.ts:\d+/,
+    /^This test checks less than it says: ann uses a real timer at .*real-work\.test\.ts:\d+/,
   );
 });
 
