@@ -45,7 +45,7 @@ const COMMON = `${IMPORTS}
   await once(() => {}, { intended: ["unused at the top"] });
   test("same name", () => once(() => {}, { intended: ["unused in a test"] }));
   test("slow checks", async () => {
-    const { default: fc } = await import("fast-check");
+    const fc = await import("fast-check");
     const body = (world) => {
       const shared = {};
       shared.promise = new Promise((resolve) => (shared.resolve = resolve));

@@ -43,8 +43,8 @@ const TESTS = `
     let runs = 0;
     await assert.rejects(run(() => ++runs === 5 && early.startTimer(), 6), /ann uses a real timer at early.cjs/);
   });`;
-const esm = (runner: string) => `import assert from "node:assert"; import { test } from "${runner}";
-  import early from "./early.cjs"; import { simulate } from "vivarium/testing"; ${TESTS}`;
+const esm = (runner: string) => `import early from "./early.cjs"; import assert from "node:assert";
+  import { test } from "${runner}"; import { simulate } from "vivarium/testing"; ${TESTS}`;
 const COMMON_JS = `const assert = require("node:assert"); const early = require("./early.cjs");
   const { simulate } = require("vivarium/testing"); ${TESTS}`;
 
