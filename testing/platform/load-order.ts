@@ -6,7 +6,7 @@ import { jestState } from "./jest.ts";
 import { isUserSite, RealModule, realProcess } from "./platform.ts";
 import { vitestWorker } from "./vitest.ts";
 
-const KIT = /["']vivarium\/(testing|torture)/;
+const KIT = /["']vivarium\/(testing|torture)|["'][^"'\n]*\/testing\/index\.[jt]s/;
 /** The name of a module in an import or a call of `require`. */
 const SPECIFIER = /(?<=\b(?:from|import|require)[\s(]*["'])[^"']+/g;
 /** Neither Node, the test runners nor Vivarium keep a function for the code under test. */

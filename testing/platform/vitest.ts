@@ -32,7 +32,7 @@ export interface VitestExports {
   readonly chai: { readonly Assertion: new () => object; readonly assert: object };
 }
 
-interface WorkerState {
+export interface WorkerState {
   readonly current?: Task;
   /** The test file. Under `isolate: false`, one worker runs several in turn. */
   readonly filepath?: string;
@@ -41,6 +41,10 @@ interface WorkerState {
     getModuleSourceMapById?(id: string): object | null;
   };
   readonly resolvingModules?: ReadonlySet<string>;
+  readonly rpc?: {
+    ensureModuleGraphEntry?(file: string, importer: string): Promise<void>;
+    onUnhandledError?(error: object, type: string): unknown;
+  };
   onCleanup?(listener: () => void): void;
 }
 

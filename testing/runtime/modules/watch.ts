@@ -3,16 +3,11 @@ import { vitestWorker } from "../../platform/vitest.ts";
 import { realProcess } from "../../platform/platform.ts";
 import { outOfSimulation } from "../../platform/context.ts";
 
-interface Worker {
-  readonly rpc?: { ensureModuleGraphEntry?(file: string, importer: string): Promise<void> };
-}
-
 const reported = new Set<string>();
 
 export function reportDependency(file: string): void {
   if (file.includes("node_modules")) return;
-  const test = vitestWorker()?.filepath;
-  const { rpc } = (vitestWorker() ?? {}) as Worker;
+  const { filepath: test, rpc } = vitestWorker() ?? {};
   const key = `${test}\0${file}`;
   if (reported.has(key)) return;
   reported.add(key);
