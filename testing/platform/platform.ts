@@ -14,16 +14,23 @@ export const isSandboxed: boolean = realProcess !== process;
  * Node formats another stack, because it then gives no call sites.
  */
 export function callers(limit: number, which: "all" | "synchronous" = "all"): string[] {
+  const sites = callSites(limit + 1).slice(1);
+  return sites.filter((site) => which === "all" || !site.isAsync()).map(positionOf);
+}
+
+/** It takes longer than the name of the file, because V8 has to look up the line. */
+export function positionOf(site: NodeJS.CallSite): string {
+  return `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`;
+}
+
+/** As {@link callers}, without their positions. */
+export function callSites(limit: number): NodeJS.CallSite[] {
   const saved = { stackTraceLimit: Error.stackTraceLimit, prepareStackTrace: Reflect.get(Error, "prepareStackTrace") };
   Error.stackTraceLimit = limit + 2;
-  Error.prepareStackTrace = (_, sites) =>
-    sites
-      .slice(2)
-      .filter((site) => which === "all" || !site.isAsync())
-      .map((site) => `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`);
+  Error.prepareStackTrace = (_, sites) => sites.slice(2);
   try {
     const sites: unknown = new Error("callers").stack;
-    return Array.isArray(sites) ? (sites as string[]) : [];
+    return Array.isArray(sites) ? (sites as NodeJS.CallSite[]) : [];
   } finally {
     Object.assign(Error, saved);
   }

@@ -10,7 +10,7 @@ describe.each(["build-farm", "rollout"])("%s", (name) => {
   /** The services import the built package, so they get a process of their own. Returns the lines that `code` prints. */
   function linesOf(code) {
     const imports = `import { simulate } from "vivarium/testing";
-      import { BUGS, service } from "./bench/kit/grid/programs/${name}.mjs";`;
+      const { BUGS, service } = await import(${JSON.stringify(`./bench/kit/grid/programs/${name}.mjs`)});`;
     const { status, stdout, stderr } = runNode(["--input-type=module", "-e", imports + code], {
       cwd: ROOT,
       timeout: 580_000,
