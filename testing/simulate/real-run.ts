@@ -46,8 +46,14 @@ export async function simulateForReal(
       const body = await bodyFor(seed);
       const backend = new RealBackend(withServerSettings({ ...plan, seed }), options);
       try {
+        // A saved fault may never strike here, and the wait for it would take real time.
         const run = (): Promise<RunCoverage> =>
-          runForReal(name, { ...plan, seed, faults: realFaults(plan, backend.servers) }, body, backend);
+          runForReal(
+            name,
+            { ...plan, seed, faults: realFaults(plan, backend.servers), awaitsFaults: false },
+            body,
+            backend,
+          );
         coverage.add(await (plan.around?.(run) ?? run()));
       } finally {
         for (const one of backend.leftOut) leftOut.add(one);
