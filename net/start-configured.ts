@@ -1,6 +1,5 @@
 /** Starts a server from its checked configuration: opens its directories and ports, and recovers its data. */
 import type { Facts } from "../core/actor.ts";
-import type { Bugs } from "../core/mutants.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { Findings } from "./config/findings.ts";
 import { readServerId } from "./config/server-id.ts";
@@ -11,6 +10,7 @@ import { volumeWarnings } from "./directories/volume-size.ts";
 import type { Halt } from "./host/host.ts";
 import { openEndpoints } from "./http/endpoints.ts";
 import { release } from "./monitoring/description.ts";
+import type { NewPeer } from "./server/instance.ts";
 import { Instance } from "./server/instance.ts";
 import { logBinding, portsOf } from "./server/listeners.ts";
 
@@ -33,10 +33,10 @@ export interface RunningServer {
 }
 
 /**
- * `planted` weakens the guarantees of an ensemble's member, for `vivarium chaos`. It is no part of the configuration,
+ * `newPeer` lets `vivarium chaos` run a member with weaker guarantees. It is no part of the configuration,
  * and the package does not export this function, so that nothing can turn it on in a deployed server.
  */
-export async function startConfigured(serve: ServeConfig, facts: Facts, planted?: Bugs): Promise<RunningServer> {
+export async function startConfigured(serve: ServeConfig, facts: Facts, newPeer?: NewPeer): Promise<RunningServer> {
   logIdentity(serve, facts);
   for (const note of serve.notes) facts.log("info", note);
   for (const warning of serve.warnings) facts.log("warn", warning);
@@ -51,7 +51,7 @@ export async function startConfigured(serve: ServeConfig, facts: Facts, planted?
     for (const warning of [...directories.warnings, ...(await volumeWarnings(serve))]) facts.log("warn", warning);
     logMissingData(serve, facts);
     closeToOthers(serve, facts);
-    await instance.start(directories.files, planted);
+    await instance.start(directories.files, newPeer);
   } catch (error) {
     audit?.serverEvent("serverStart", "failure");
     directories.release();

@@ -6,7 +6,6 @@ import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { CertificateExpiry } from "../../core/config.ts";
 import { EXIT_DATA_DIRECTORY } from "../../core/exit-codes.ts";
-import type { Bugs } from "../../core/mutants.ts";
 import type { Monitor } from "../../core/server/monitoring/monitor.ts";
 import type { Peer } from "../../core/server/peer/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
@@ -37,6 +36,9 @@ import { useNativeChecksums } from "../host/checksums.ts";
 import { observeContacts } from "./contact-observer.ts";
 
 const LAG_SAMPLE_MS = 100;
+
+/** Makes the actor of an ensemble's member. */
+export type NewPeer = (options: ConstructorParameters<typeof Peer>[0], seed: number) => Peer;
 
 export class Instance {
   readonly config: ServeConfig;
@@ -82,7 +84,7 @@ export class Instance {
   }
 
   /** Resolves when the data is recovered. Rejects with {@link StartError}, with everything closed. */
-  async start(hostFiles: readonly HostFile[], planted?: Bugs): Promise<void> {
+  async start(hostFiles: readonly HostFile[], newPeer?: NewPeer): Promise<void> {
     const { config, facts } = this;
     const { server } = config;
     const { listeners, addresses } = this.#ports;
@@ -114,7 +116,8 @@ export class Instance {
         : (await import("../../core/server/peer/peer.ts")).Peer;
     drawHashKey();
     useNativeChecksums();
-    const actor = (this.#actor = new Server({ ...server, description }, drawSeed(), planted && { planted }));
+    const [options, seed] = [{ ...server, description }, drawSeed()];
+    const actor = (this.#actor = (server.ensemble && newPeer?.(options, seed)) ?? new Server(options, seed));
     const authenticated = config.quorumAuth && new AuthenticatedPeer(actor as Peer, config.quorumAuth);
     // A start goes on without many files, and after many failed writes. So it never sees a refusal, but ends there.
     let isRefused = false;

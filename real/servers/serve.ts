@@ -1,13 +1,13 @@
 /** Runs a server in the foreground until a signal stops it. This is the body of `vivarium serve`. */
 import v8 from "node:v8";
 import type { Facts } from "../../core/actor.ts";
-import type { Bugs } from "../../core/mutants.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { withFullDiskAdvice } from "../../net/data/free-space.ts";
 import { neverWaitForTerminal } from "../../net/logging/log-output.ts";
 import { createLogger, loggingFacts, standardOutput } from "../../net/logging/logger.ts";
 import type { Logger, LogLevel } from "../../net/logging/logger.ts";
 import { factsOf } from "../../net/logging/plain-logger.ts";
+import type { NewPeer } from "../../net/server/instance.ts";
 import type { RunningServer } from "../../net/start-configured.ts";
 import { startConfigured } from "../../net/start-configured.ts";
 import { ExitCode, StartError } from "../../net/system/start-error.ts";
@@ -21,8 +21,8 @@ export interface ServeOptions {
   readonly supervised: boolean;
   /** Wraps the listener that logs the server's protocol events (`Facts`), to send them elsewhere too. */
   readonly listening: (logging: Facts) => Facts;
-  /** Apache's weaker behaviours, for the servers of `vivarium chaos`. */
-  readonly planted?: Bugs | undefined;
+  /** Only for the servers of `vivarium chaos`. */
+  readonly newPeer?: NewPeer | undefined;
 }
 
 /** How long a process whose server has ended waits for the reader of its log. */
@@ -42,7 +42,7 @@ export async function serve(configure: () => ServeConfig, options: ServeOptions)
   try {
     const config = configure();
     const facts = factsOf(undefined, options.listening(loggingFacts(logger)));
-    const server = await startConfigured(config, facts, options.planted).catch((error: unknown) => {
+    const server = await startConfigured(config, facts, options.newPeer).catch((error: unknown) => {
       throw asStartError(error, "the server cannot start", ExitCode.unexpected);
     });
     running = server;

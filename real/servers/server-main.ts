@@ -4,7 +4,7 @@
  * imposes.
  */
 // Loaded before the process reports that it is ready, so that it starts without delay.
-import "../../core/server/peer/peer.ts";
+import { Peer } from "../../core/server/peer/peer.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readConfigFile } from "../../net/config/file.ts";
 import type { LogLevel } from "../../net/logging/logger.ts";
@@ -22,7 +22,7 @@ const env = process.argv[3] === "flags" ? { SERVER_JVMFLAGS: process.env["SERVER
 process.exitCode = await serve(() => withSettings(readConfigFile(startOptions.configFile, { env })), {
   logLevel: process.argv[2] as LogLevel,
   supervised: true,
-  planted: startOptions.likeApache ? LIKE_APACHE : undefined,
+  newPeer: startOptions.likeApache ? (options, seed) => new Peer(options, seed, { planted: LIKE_APACHE }) : undefined,
   listening: (logging) => {
     const log: Observer = { onLog: (_host, ...line) => logging.log(...line) };
     return new HostFacts(startOptions.name, observersOf(log, observerOf(parent), parent.reports));
