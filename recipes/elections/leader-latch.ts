@@ -17,7 +17,7 @@ export interface LatchOptions extends CandidateOptions {
    * receives the error and the term goes on. To resign, call `term.release()`. A rejection that the abort of
    * `term.signal` has caused is no error.
    */
-  readonly onElected?: ((term: Lock) => void) | undefined;
+  readonly onElected?: ((term: Lock) => unknown) | undefined;
 }
 
 /** Milliseconds between losing a term and releasing it, so that code that polls `leads` can notice. */

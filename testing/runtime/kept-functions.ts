@@ -5,7 +5,6 @@
  */
 import crypto from "node:crypto";
 import { Session } from "node:inspector";
-import os from "node:os";
 import { runInThisContext } from "node:vm";
 import { withoutTripwire } from "../../sim/world/kernel/node-tripwires.ts";
 import { mayHaveEarlierCode } from "../platform/load-order.ts";
@@ -38,7 +37,6 @@ function realFunctions(): [name: string, real: object][] {
     const value = {
       ...pick("process.", realProcess, "hrtime", "uptime"),
       ...pick("process.hrtime.", realProcess.hrtime, "bigint"),
-      ...pick("os.", os, "uptime"),
       ...pick("crypto.", crypto, ...OF_CRYPTO),
       ...pick("crypto.", Object.getPrototypeOf(crypto.webcrypto), "getRandomValues"),
       ...pick("globalThis.crypto.", Object.getPrototypeOf(crypto.webcrypto), "randomUUID"),
@@ -51,7 +49,16 @@ function realFunctions(): [name: string, real: object][] {
     ...pick("", globalThis, "Date", ...TIMERS),
     ...pick("Date.", Date, "now"),
     ...pick("Math.", Math, "random"),
-  }).filter((entry): entry is [string, () => unknown] => typeof entry[1] === "function");
+  }).filter((entry): entry is [string, () => unknown] => typeof entry[1] === "function" && hasOwnCode(...entry));
+}
+
+/**
+ * A breakpoint belongs to a function's code. Node makes some functions, such as `os.uptime`, from a wrapper that its most
+ * frequent calls share, and a breakpoint there would slow every run many times over.
+ */
+function hasOwnCode(name: string, real: unknown): boolean {
+  const code = String(real).toLowerCase();
+  return code.includes("[native code]") || code.split("(", 1)[0]!.includes(name.split(".").at(-1)!.toLowerCase());
 }
 
 /**

@@ -49,7 +49,7 @@ test("a wrong value of the variable is refused", async () => {
 test("a plain connect gets no note, and a timeout that the servers do not grant does", async () => {
   const body = (options?) => (world) =>
     world.process("ann", () => visit({ connect: () => connect(world.connectString, options) }), { restartAfter: 100 });
-  expect((await simulate({ runs: 12 }, body())).warnings).toEqual([]);
+  expect((await simulate({ runs: 12, intended: ["replies-not-lost"] }, body())).warnings).toEqual([]);
   const shortened = await warningsOf(body({ sessionTimeout: 30_000 }), { sessionTimeout: 2000 });
   expect(shortened).toEqual([expect.stringContaining("asked for a session timeout")]);
 });

@@ -15,7 +15,6 @@ const KEPT = [
   ["process.hrtime", "process.hrtime", "kept()"],
   ["process.hrtime.bigint", "process.hrtime.bigint", "kept()"],
   ["process.uptime", "process.uptime", "kept()"],
-  ["os.uptime", 'require("node:os").uptime', "kept()"],
   ["crypto.randomUUID", 'require("node:crypto").randomUUID', "kept()"],
   ["crypto.randomBytes", 'require("node:crypto").randomBytes', "kept(1)"],
   ["crypto.randomInt", 'require("node:crypto").randomInt', "kept(9)"],
