@@ -115,6 +115,7 @@ const OWN: { readonly [Id in WarningId]?: Partial<Facts<Id>> } = {
     more: undefined,
     remedy: "Let the test make 100 runs or more, which is the default",
   },
+  "moved-server-fault": { time: 2000 },
   "writes-left-out": { writes: '"ann: create /claim"', more: undefined, needed: 200, runFor: undefined },
   "outdated-cut": {
     file: "two-jobs.json",

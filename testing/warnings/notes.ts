@@ -48,6 +48,8 @@ export const NOTES = {
       'If the test was renamed, change "test" in the file.'],
     "timed-fault": ["<file> has a fault at a fixed time or at an event of a server, so it may stop testing when your program gets faster or slower.",
       "To save it again, undo your fix for one run of the test. The report then names a file to use in its place."],
+    "moved-server-fault": ["In <file>, a server now fails <time> ms earlier or later than it did, and an election may then go otherwise.",
+      "Undo your fix for one run of the test. If the file no longer fails it, let the search find the failure again."],
     "outdated-cut": ["<file> may no longer test its late write: it cuts the connection of <name> at <cutAt> ms, but the write now comes at <calledAt> ms.",
       'In the file, replace {"at":<cutAt>} with <trigger>.'],
     "session-outlasts-period": ["A faultPeriod of <period> ms is too short for a session of <granted> ms to expire, so no run tests that.",

@@ -34,22 +34,32 @@ test.each([
   ["without shrinking", { shrinkFor: 0 }, {}],
   ["with a faultPeriod", { faultPeriod: 4000 }, {}],
   ["with a body that awaits the job", {}, { awaits: true }],
-])("%s, a failure with random faults still fails when the program starts later", async (_, options, settings) => {
-  let saved = 0;
-  for (let seed = 1; saved < sized(2, 8); seed += 9) {
-    expect(seed).toBeLessThan(2000);
-    const run = () => simulate({ seed, runs: 9, ...options }, reports(0, settings));
-    if (await run().then(Boolean, () => false)) continue;
-    saved++;
-    const { file } = await failAndReplay(run);
-    const { faultPeriod } = options;
-    for (const warmUp of [3, 200, 2000, 8000]) {
-      const later = regression(file, reports(warmUp, settings), { faultPeriod });
-      await expect(later, `seed ${seed}, ${warmUp} ms`).rejects.toThrow(/^the report is stored/);
+])(
+  "%s, a failure with random faults still fails when the program starts later, or gets a note",
+  async (_, options, settings) => {
+    let saved = 0;
+    for (let seed = 1; saved < sized(2, 8); seed += 9) {
+      expect(seed).toBeLessThan(2000);
+      const run = () => simulate({ seed, runs: 9, ...options }, reports(0, settings));
+      if (await run().then(Boolean, () => false)) continue;
+      saved++;
+      const { file } = await failAndReplay(run);
+      const { faultPeriod } = options;
+      for (const warmUp of [3, 200, 2000, 8000]) {
+        const later = regression(file, reports(warmUp, settings), { faultPeriod });
+        const outcome = await later.then(
+          ({ warnings }) => warnings.join(),
+          ({ message }) => message,
+        );
+        // A failure that needs an election also depends on the servers' own timers.
+        expect(outcome, `seed ${seed}, ${warmUp} ms`).toMatch(
+          /^the report is stored|a server now fails \d+ ms earlier or later/,
+        );
+      }
+      await regression(file, reports(2000, { ...settings, isFixed: true }), { faultPeriod });
     }
-    await regression(file, reports(2000, { ...settings, isFixed: true }), { faultPeriod });
-  }
-});
+  },
+);
 
 test("an older file with a timed fault gets a note, whose advice gives a file that follows the program", async () => {
   const file = await olderFile(TIMED);
