@@ -52,6 +52,8 @@ async function writeCommonJs() {
     bundle: true,
     format: "cjs",
     platform: "node",
+    // It keeps the names and the lines, so stack traces stay readable.
+    minifySyntax: true,
     banner: { js: '"use strict";' },
     // net/system/package-files.ts does without it.
     logOverride: { "empty-import-meta": "silent" },
