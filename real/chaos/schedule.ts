@@ -90,7 +90,7 @@ const SAVED_KEYS = ["version", "seed", "servers", "clients", "sessionTimeout", "
 
 export interface ScheduleFile {
   readonly schedule: Schedule;
-  /** `chaos` has saved it with a failure, so nobody has chosen each of its faults. */
+  /** `chaos` has saved it with a failure, so its faults were generated, and not written by a user. */
   readonly isSaved: boolean;
 }
 

@@ -145,7 +145,7 @@ test("every query of node:dns is answered by the simulation", () =>
     for (const name of Object.keys(dns.promises).filter((key) => key.startsWith("resolve"))) {
       // A query that is not simulated would leave the machine, so it must not be sent.
       expect(String(dns.promises[name]), name).toContain("running");
-      await expect(dns.promises[name]("nobody")).rejects.toMatchObject({ code: "ENOTFOUND" });
+      await expect(dns.promises[name]("unknown-host")).rejects.toMatchObject({ code: "ENOTFOUND" });
     }
   }));
 

@@ -1,11 +1,11 @@
 // A build farm. Commits wait in a queue. Each agent moves one commit at a time from the queue into a build record,
 // claims an unfinished build, gives it a number, and runs it. A build whose agent has died is run again.
 //
-//   /farm/commits        Queue of commit ids
-//   /farm/intake         Mutex, held while a commit moves from the queue to its record
-//   /farm/number         Counter of build numbers; gaps are allowed
-//   /farm/builds/COMMIT  { state: "pending" | "running" | "done", attempts, number? }
-//   /farm/claims/COMMIT  ephemeral, owned by the agent that works on the build
+//   /ci/commits        Queue of commit ids
+//   /ci/intake         Mutex, held while a commit moves from the queue to its record
+//   /ci/number         Counter of build numbers; gaps are allowed
+//   /ci/builds/COMMIT  { state: "pending" | "running" | "done", attempts, number? }
+//   /ci/claims/COMMIT  ephemeral, owned by the agent that works on the build
 import { Counter, LostError, Mutex, Queue, Sessions } from "vivarium/recipes";
 import { always, eventually, sometimes } from "vivarium/testing";
 
@@ -19,8 +19,8 @@ export const BUGS = {
 };
 
 const COMMITS = ["c1", "c2", "c3", "c4", "c5"];
-const BUILDS = "/farm/builds";
-const CLAIMS = "/farm/claims";
+const BUILDS = "/ci/builds";
+const CLAIMS = "/ci/claims";
 const BUILD_TIME = 700;
 const POLL = 200;
 const TEXT = { encoding: "utf8" };
@@ -58,9 +58,9 @@ class Agent {
 
   /** Records the oldest commit, and only then removes it from the queue. Recording it twice is harmless. */
   async intake(zk) {
-    const queue = new Queue(zk, "/farm/commits");
+    const queue = new Queue(zk, "/ci/commits");
     if ((await queue.peek()) === undefined) return;
-    await new Mutex(zk, "/farm/intake").run(async (lock) => {
+    await new Mutex(zk, "/ci/intake").run(async (lock) => {
       if (this.bug === "take-repeated" && this.#owesTake) await this.dropOldest(queue);
       const commit = await queue.peek(TEXT);
       if (commit === undefined) return;
@@ -126,7 +126,7 @@ class Agent {
       await save({ ...kept, state: "pending", attempts: build.attempts + 1 });
     }
 
-    const number = build.number ?? (await new Counter(zk, "/farm/number").add(1));
+    const number = build.number ?? (await new Counter(zk, "/ci/number").add(1));
     await save({ ...build, state: "running", number });
     this.log(`builds ${commit} as #${number}`);
     await this.sleep(BUILD_TIME);
@@ -142,8 +142,8 @@ class Agent {
 /** Creates the farm's nodes, and queues the commits. */
 async function prepare(world) {
   const zk = await world.connect();
-  for (const path of ["/farm", BUILDS, CLAIMS]) await zk.create(path);
-  const queue = new Queue(zk, "/farm/commits");
+  for (const path of ["/ci", BUILDS, CLAIMS]) await zk.create(path);
+  const queue = new Queue(zk, "/ci/commits");
   for (const commit of COMMITS) await queue.offer(commit);
   await zk.close();
 }
