@@ -351,6 +351,12 @@ test.concurrent.for([
   expect(output.includes("no fault struck")).toBe(code === 2);
 });
 
+test.concurrent("chaos: a short campaign goes on if the command has ended before its fault", async (t) => {
+  const script = `${CONNECT} if (process.env.VIVARIUM_RUN_SEED !== "1") await zk.create("/a").catch(() => {})`;
+  const output = await invoke(t, ["--faults", "lost-reply", "--runs", "1", ...CLIENT], script).ends(0);
+  expect(output).toMatch(/seed 1 passed .*struck: none\nseed 3 passed[^]*2 runs passed. Faults struck: 1 lost-reply/);
+});
+
 fullTest.concurrent("chaos: a campaign does not pass if none of its faults struck", async (t) => {
   const run = invoke(t, ["--faults", "container-removal", "--runs", "1", ...CLIENT], CONNECT);
   expect(await run.ends(2)).toContain("no fault struck");
