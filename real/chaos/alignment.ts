@@ -7,6 +7,7 @@ import type { PacketPoint } from "../../sim/faults/when.ts";
 import type { Recording } from "./points.ts";
 import { kindOf } from "./points.ts";
 import type { Step } from "./steps.ts";
+import { isCounted } from "./steps.ts";
 
 /** The size limit of the alignment table. Beyond it, a trigger is trusted if it fired at the right kind of step. */
 const CELLS_MAX = 4_000_000;
@@ -39,15 +40,13 @@ export class Alignment {
     if (!this.#aligned.has(pair))
       this.#aligned.set(pair, align(stepsOf(this.#run, fired.client), stepsOf(this.#baseline, target.client)));
     const aligned = this.#aligned.get(pair)!;
-    const step = aligned.get(fired) ?? (kindOf(fired, true) === kindOf(target, true) ? target : undefined);
+    const step = aligned.get(fired) ?? (tokenOf(fired) === tokenOf(target) ? target : undefined);
     return step && { step, wasRetried: repetitionsOf(fired, this.#run).some((one) => !aligned.has(one)) };
   }
 }
 
 export function counted({ steps }: Recording, when: PacketPoint): Step[] {
-  return steps.filter(
-    ({ client, owner, says }) => (client === when.to || owner === when.to) && says.startsWith(when.says),
-  );
+  return steps.filter((step) => (step.client === when.to || step.owner === when.to) && isCounted(step, when.says));
 }
 
 /** The step at a trigger, if the same request follows soon. */
@@ -92,8 +91,10 @@ function align(run: readonly Step[], baseline: readonly Step[]): Map<Step, Step>
 /** The strings to align. A kind that the other run lacks may have a random path, so only its shape is used. */
 function tokensOf(steps: readonly Step[], others: readonly Step[]): string[] {
   const known = new Set(others.map((step) => kindOf(step, true)));
-  return steps.map((step) => {
-    const kind = kindOf(step, true);
-    return known.has(kind) ? kind : shapeOf(step);
-  });
+  return steps.map((step) => tokenOf(step, known.has(kindOf(step, true)) ? undefined : shapeOf(step)));
+}
+
+/** A refused request has changed nothing, so a fault there does not test the same request that took effect. */
+function tokenOf(step: Step, name: string = kindOf(step, true)): string {
+  return `${name} ${step.isRefused}`;
 }

@@ -22,6 +22,7 @@ import { pointsOf, recoveryPointsOf, requestTriggerOf, triggerOf, writesReadSoon
 import type { Outcome } from "./run.ts";
 import type { Schedule, Settings } from "./schedule.ts";
 import type { Step } from "./steps.ts";
+import { isCounted } from "./steps.ts";
 
 export interface Search {
   readonly runs: number;
@@ -63,6 +64,8 @@ const LOST_REPLIES_APART = 4;
 /** Every write should lose its reply once within this share of the runs that lose replies. The rest make up for triggers that missed. */
 const SWEEP_SHARE = 0.6;
 
+const changesData = ({ type, step }: Point): boolean =>
+  type === "write" && !step.isRefused && step.op !== "closeSession";
 const isAtStep = ({ type, at }: Point): boolean => at === undefined && type !== "start";
 
 export class Placer {
@@ -117,7 +120,10 @@ export class Placer {
     for (const [i, step] of baseline.recording.steps.entries()) this.#positions.set(step, i);
     this.#readSoon = writesReadSoon(baseline.recording);
     const placeable = new Set<string>(points.flatMap(({ faults }) => faults));
-    this.#rotation = ROTATION.filter((turn) => USUAL_TURNS.includes(turn) || placeable.has(turn));
+    // A stranded follower mostly shows as two holders. Where there can be none, the first run goes to the usual faults.
+    const mayOverlap = commands > 1 || points.some(({ type }) => type === "entry");
+    const turns = mayOverlap ? ROTATION : ROTATION.toSpliced(ROTATION.indexOf(STRANDED), 1);
+    this.#rotation = turns.filter((turn) => USUAL_TURNS.includes(turn) || placeable.has(turn));
     const losing = this.#rotation.filter((turn) => !ALONE.includes(turn));
     this.#sweepRuns = (SWEEP_SHARE * search.runs * losing.length) / this.#rotation.length;
     const wanted = (this.#writes.length + Object.keys(this.coverage).length) / this.#sweepRuns;
@@ -279,17 +285,17 @@ export class Placer {
       const key = `${step.owner} ${when.says}`;
       counted.set(key, (counted.get(key) ?? 0) + 1);
       if (counted.get(key)! >= matches / this.#sweepRuns)
-        left = left.filter(({ point }) => !`${point.step.owner} ${point.step.says}`.startsWith(key));
+        left = left.filter(({ point }) => point.step.owner !== step.owner || !isCounted(point.step, when.says));
     }
     return chosen;
   }
 
-  /** An untried kind comes first, then an untried point, and writes before the rest. `taken`: kinds that this run has already. */
+  /** An untried kind comes first, then an untried point, and writes that changed data before the rest. `taken`: kinds that this run has already. */
   #leastTried(proposals: readonly Proposal[], taken: ReadonlySet<string> = new Set()): Proposal {
     const costOf = ({ point, fault }: Proposal): number => {
       const tries = this.#tries.get(fault);
       const isKindTried = taken.has(point.kind) || (tries?.get(point.kind) ?? 0) >= 2;
-      const isMinor = fault === "lost-reply" ? point.type !== "write" : point.type === "other";
+      const isMinor = fault === "lost-reply" ? !changesData(point) : point.type === "other";
       return (isKindTried ? 10 : 0) + (tries?.get(point) ?? 0) + (isMinor ? 1.5 : 0);
     };
     return proposals.reduce((best, one) => (costOf(one) < costOf(best) ? one : best));
@@ -308,7 +314,7 @@ export class Placer {
       ({ point: { step } }) =>
         "says" in when &&
         step.owner === when.to &&
-        step.says.startsWith(when.says) &&
+        isCounted(step, when.says) &&
         // A wait or an idle time begins after the retry of its step.
         this.#positions.get(step)! < this.#positions.get(point.step)! + (delay === undefined ? 0 : 1) &&
         this.#retried.get(shapeOf(step)),

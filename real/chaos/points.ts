@@ -13,6 +13,7 @@ import { ANY, COPY } from "../control/records.ts";
 import type { FaultName } from "./faults.ts";
 import { LAG_MAX, LAGGING } from "./faults.ts";
 import type { Step } from "./steps.ts";
+import { DONE, isCounted } from "./steps.ts";
 
 export interface Point extends FaultPoint {
   readonly faults: readonly FaultName[];
@@ -148,9 +149,12 @@ export function triggerOf(
   const shared = another.steps.reduce((most, { says }) => Math.max(most, commonLength(stable, says)), 0);
   // Random names may begin alike by chance, so only whole names are kept.
   const kept = shared === stable.length ? shared : stable.slice(0, shared).lastIndexOf("/") + 1;
-  const says = stable.slice(0, Math.max(kept, step.op.length + 1));
+  const request = stable.slice(0, Math.max(kept, step.op.length + 1));
+  // A command that first creates a node without its parent repeats that after each fault, which must not move the trigger.
+  const isAlsoRefused = !step.isRefused && steps.some((one) => one.isRefused && one.says === request);
+  const says = isAlsoRefused && request.endsWith(":") ? `${request} ${DONE}` : request;
   const isEntry = step.op === ENTERS;
-  const matching = steps.filter((one) => one.says.startsWith(says) && (isEntry || one.owner === step.owner));
+  const matching = steps.filter((one) => isCounted(one, says) && (isEntry || one.owner === step.owner));
   const nth = matching.indexOf(step) + 1;
   const when = isEntry ? { process: ANY, nth, logs: says } : { says, to: step.owner, nth };
   return { when, ...(at !== undefined && { delay: at - step.at }), matches: matching.length };
@@ -158,7 +162,7 @@ export function triggerOf(
 
 /** The trigger for the request whose reply is `step`. `reply` is the text of the trigger for that reply. */
 export function requestTriggerOf(step: Step, reply: string, { steps }: Recording): Planned["when"] {
-  const says = reply.replace(/:$/, "");
+  const says = reply.replace(new RegExp(`:( ${DONE})?$`), "");
   const matching = steps.filter((one) => one.says.startsWith(says) && one.owner === step.owner);
   return { says, from: step.owner, nth: matching.indexOf(step) + 1 };
 }

@@ -15,6 +15,8 @@ export interface Step {
   readonly path: string;
   /** The text that a trigger matches: the decoded reply, without its result. */
   readonly says: string;
+  /** The reply is an error, so the request has changed nothing. */
+  readonly isRefused: boolean;
   /** The time since the first step. */
   readonly at: Millis;
   /** How many faults had been injected before it. */
@@ -24,7 +26,9 @@ export interface Step {
 export const STEPS_MAX = 100_000;
 const PATH_MAX = 200;
 /** The prefix of a getEphemerals may be empty or null, which counts as no path. */
-const REPLY = /^(\w+)(?: (\/.*)| | null)?: [^:]+, zxid \S+$/s;
+const REPLY = /^(\w+)(?: (\/.*)| | null)?: ([^:]+), zxid \S+$/s;
+/** The result in the line of a reply that is no error. */
+export const DONE = "done";
 const EVENT = /^(event \d+ at )(.*)$/s;
 
 export class StepLog {
@@ -46,7 +50,7 @@ export class StepLog {
     const parsed = this.steps.length < STEPS_MAX ? parse(line) : undefined;
     if (parsed === undefined) return;
     this.#began ??= now;
-    const { op, path, says } = parsed;
+    const { op, path, says, isRefused = false } = parsed;
     const [at, owner] = [this.since(now), this.#copies.includes(client) ? COPY : client];
     this.steps.push({
       client,
@@ -55,17 +59,24 @@ export class StepLog {
       op,
       path: path.slice(0, PATH_MAX),
       says: says.slice(0, PATH_MAX),
+      isRefused,
       at,
       faults,
     });
   }
 }
 
-function parse(line: string): Pick<Step, "op" | "path" | "says"> | undefined {
+/** Whether a trigger with this text counts the step. */
+export function isCounted({ says, isRefused }: Step, text: string): boolean {
+  return (isRefused ? says : `${says} ${DONE}`).startsWith(text);
+}
+
+function parse(line: string): (Pick<Step, "op" | "path" | "says"> & { isRefused?: boolean }) | undefined {
   if (line.startsWith(`${ENTERS} `)) return { op: ENTERS, path: line.slice(ENTERS.length + 1), says: line };
   if (line.startsWith("session ")) return { op: "session", path: "", says: "session" };
   const event = EVENT.exec(line);
   if (event !== null) return { op: "event", path: event[2]!, says: line };
-  const [, op, path] = REPLY.exec(line) ?? [];
-  return op === undefined ? undefined : { op, path: path ?? "", says: path === undefined ? op : `${op} ${path}:` };
+  const [, op, path, result] = REPLY.exec(line) ?? [];
+  if (op === undefined) return undefined;
+  return { op, path: path ?? "", says: path === undefined ? op : `${op} ${path}:`, isRefused: result !== DONE };
 }

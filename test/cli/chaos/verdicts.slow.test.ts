@@ -121,7 +121,7 @@ test.concurrent("chaos: by default, the first lag finds a stale read, whichever 
     const [writer, reader] = [await connect(ZOOKEEPER_HOSTS.split(",")[0]), await connect(ZOOKEEPER_HOSTS.split(",")[0])];
     await writer.create("/job");
     if (!(await reader.exists("/job"))) console.log("a stale read", process.exitCode = 1);`;
-  const output = await invoke(t, flags("--servers 3 --seed 5 --runs 1"), script).ends(1);
+  const output = await invoke(t, flags("--servers 3 --seed 4 --runs 1"), script).ends(1);
   expect(output).toMatch(/FAILED.*1 lagging-reader[^]*a stale read/);
 });
 

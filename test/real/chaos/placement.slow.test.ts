@@ -55,7 +55,7 @@ function search(
     return run;
   });
   const retried = new Set(played.flatMap((run) => [...run.retried]));
-  return { placer, retried, schedules: played.map(({ schedule }) => schedule) };
+  return { placer, retried, played, schedules: played.map(({ schedule }) => schedule) };
 }
 
 function suite(rootOf: (test: number, prng: Prng) => string): Program {
@@ -96,6 +96,39 @@ const LATE_BUG: Program = () => [
 
 test("even the first run drops the reply to a kind of write that the command sends only late", () => {
   expect(Math.max(...search(LATE_BUG, { runs: 1, faults: ["lost-reply"] }).retried)).toBeGreaterThan(20);
+});
+
+const [REFUSED, CREATED] = ["create /jobs/job-: NONODE, zxid 1:1", reply("create /jobs/job-")];
+
+test("a write that took effect loses its reply before a refused one of the same kind, and before the close", () => {
+  const program = () => [
+    SESSION,
+    REFUSED,
+    ...["exists /jobs", "exists /", "create /jobs", "create /jobs/job-", "getChildren /jobs", "closeSession"].map(
+      reply,
+    ),
+  ];
+  for (let seed = 1; seed <= 20; seed++)
+    expect(search(program, { seed }).played.findIndex(({ retried }) => retried.has(5)) + 1, `seed ${seed}`).toBeOneOf([
+      1, 2, 3, 4,
+    ]);
+});
+
+/** The first run with faults of a command whose replies are `before` without them, and `now` with them. */
+function firstLoss(before, now) {
+  const baseline = play([SESSION, ...before], { ...DEFAULTS, faults: [] });
+  const placer = new Placer(baseline, 1, { runs: 20, span: Infinity, faults: ["lost-reply"] });
+  const run = play([SESSION, ...now], placer.next(1));
+  placer.learn(run, run.struck);
+  return { retried: [...run.retried], tried: placer.writes.tried };
+}
+
+test("a refused write that another fault has repeated does not move the trigger of the one that takes effect", () => {
+  expect(firstLoss([REFUSED, CREATED], [REFUSED, SESSION, REFUSED, CREATED])).toEqual({ retried: [4], tried: 1 });
+});
+
+test("the lost reply of a refused write does not count for one that took effect", () => {
+  expect(firstLoss([CREATED], [REFUSED, CREATED])).toEqual({ retried: [1], tried: 0 });
 });
 
 test("--span N injects faults only among the first N writes, and counts the injection points it skips", () => {
@@ -154,6 +187,14 @@ test.each([1, 2, 3])("a lag has its run to itself, at a write that another sessi
   );
   expect(new Set(lagged.map((schedule) => schedule.seed % 2)).size).toBe(2);
   for (const { faults } of lagged) expect(faults).toMatchObject([{ when: { says: "create /jobs/a", nth: 1 } }]);
+});
+
+test("one command without a critical section loses replies in its first two runs, and is stranded later", () => {
+  const kinds = search(
+    suite(() => "/app"),
+    { runs: 3 },
+  ).schedules.map(({ faults }) => faults.map(({ fault }) => fault.kind));
+  expect(kinds).toEqual([expect.arrayContaining(["cut"]), expect.arrayContaining(["cut"]), ["strand"]]);
 });
 
 test("no run is spent on a lag if the command never has two sessions at once", () => {
