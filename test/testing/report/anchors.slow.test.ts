@@ -96,6 +96,18 @@ test("a trigger at an event of a server is tied to a call too, in a file that re
   expect(await saveAgain([first])).not.toBe(first);
 });
 
+test("a fault before the program's first call is tied to that call", async () => {
+  const crash = (host) => ({ kind: "crash", host, seed: 0, down: 2900 });
+  const file = await olderFile([
+    { when: { at: 1 }, fault: crash("server1") },
+    { when: { process: "job", nth: 1, passes: "session" }, fault: crash("server3") },
+  ]);
+  const { message } = await regression(file, reports(0)).catch((error) => error);
+  const [, again] = /a copy of (\S+\.json)\./.exec(message);
+  onTestFinished(() => fs.rmSync(again));
+  await expect(regression(again, reports(8000))).rejects.toThrow(/^the report is stored/);
+});
+
 test("an older file waits for a call that now comes after the fault period", async () => {
   const file = await olderFile([{ when: { process: "job", nth: 1, passes: "session" }, fault: PAUSE }]);
   await expect(regression(file, reports(8000))).rejects.toThrow(/^the report is stored/);
