@@ -42,25 +42,35 @@ export const REMEDIES: Readonly<Record<string, string>> = {
 /** A paragraph for the report, or none if the failure occurs with Vivarium's guarantees too. `plan` must repeat `failed`. */
 export async function describeApacheNeeds(plan: RunPlan, body: Body, failed: Outcome): Promise<string[]> {
   if (plan.target !== "apache") return [];
-  const failsWith = async (behaviours: readonly string[]): Promise<boolean> => {
-    for (let nth = 0; nth <= VARIATIONS; nth++) {
+  const failsWith: FailsWith = async (behaviours, variations = VARIATIONS) => {
+    for (let nth = 0; nth <= variations; nth++) {
       const outcome = await runOnce({ ...variationOf(plan, failed, nth), behaviours }, body, muted());
       if (isSameFailure(outcome, failed)) return true;
     }
     return false;
   };
   if (await failsWith([])) return [];
-  let needed = Object.keys(APACHE_BEHAVIOURS);
-  for (const name of Object.keys(APACHE_BEHAVIOURS)) {
-    const others = needed.filter((other) => other !== name);
-    if (others.length > 0 && (await failsWith(others))) needed = others;
-  }
+  const needed = await fewestBehaviours(failsWith);
   const lines = [
     "This failure needs a behaviour of Apache's servers. With Vivarium's guarantees, the same faults did not cause it.",
     ...needed.map((name) => `  ${name}: ${REMEDIES[name]}`),
     `If your code runs only against Vivarium's servers, pass target: "vivarium"${plan.isSaved === true ? ", and stop using this saved run, which keeps its own target" : ""}.`,
   ];
   return [lines.join("\n")];
+}
+
+type FailsWith = (behaviours: readonly string[], variations?: number) => Promise<boolean>;
+
+async function fewestBehaviours(failsWith: FailsWith): Promise<string[]> {
+  const all = Object.keys(APACHE_BEHAVIOURS);
+  // Most failures need only one. That takes one run to confirm, while ruling one out takes all variations.
+  for (const name of all) if (await failsWith([name], 0)) return [name];
+  let needed = all;
+  for (const name of all) {
+    const others = needed.filter((other) => other !== name);
+    if (others.length > 0 && (await failsWith(others))) needed = others;
+  }
+  return needed;
 }
 
 /** A test may count on exactly the faults that it has written. */
