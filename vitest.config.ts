@@ -1,18 +1,15 @@
 import { existsSync } from "node:fs";
 import { availableParallelism, tmpdir, totalmem } from "node:os";
 import path from "node:path";
-import v8 from "node:v8";
 import { defineConfig, type Plugin } from "vitest/config";
-import { tuneForSimulations } from "./cli/workers/v8-flags.ts";
+import { V8_FLAGS } from "./cli/workers/v8-flags.ts";
 import { LongTests } from "./test/support/long-tests.ts";
 import { checkPaths, isolateEnvironment, workersFor } from "./test/support/machine.ts";
 
-// The tests run in threads of this process, and most of their time goes to simulations.
-tuneForSimulations();
-// Optimizing a function that only a few tests call costs more time than it saves.
-v8.setFlagsFromString(
-  process.versions.node.startsWith("20.") ? "--interrupt-budget=400000" : "--invocation-count-for-turbofan=30000",
-);
+/** Optimizing a function that only a few tests call costs more time than it saves. */
+const OPTIMIZE_LATER = process.versions.node.startsWith("20.")
+  ? "--interrupt-budget=400000"
+  : "--invocation-count-for-turbofan=30000";
 
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
@@ -50,7 +47,7 @@ export const builtModules: Plugin = {
 const FIRST = "test/testing/runtime/real-work.test.ts";
 /** Tests that simulate many runs, take seconds or start processes: `npm run test:slow`. */
 const SLOW = "test/**/*.slow.test.ts";
-/** For the projects whose files share a thread. */
+/** For the projects whose files share a worker. */
 const LEFT_RUNNING = "test/support/left-running.ts";
 /** Also for those projects, as the manual advises: no file's modules keep a real clock for a later simulation. */
 const REGISTER = "test/support/register.ts";
@@ -65,7 +62,10 @@ export default defineConfig({
     testTimeout: 120_000,
     // Hooks copy and remove whole directories, while other tests keep the disk busy with syncs.
     hookTimeout: 120_000,
-    pool: "threads",
+    // Not threads: while one thread starts a process, that process keeps open the ports that another thread has closed.
+    pool: "forks",
+    // Most of the tests' time goes to simulations.
+    execArgv: [...V8_FLAGS, OPTIMIZE_LATER],
     reporters: [
       "default",
       ...(process.env["CI_STAGE"] === "test" ? [new LongTests()] : []),
@@ -87,7 +87,7 @@ export default defineConfig({
           include: ["**/*.test.ts"],
           // Not those of what is installed, or of a copy of all this, such as another work tree.
           exclude: ["**/node_modules/**", "dist/**", "*/**/test/**", "examples/**", SLOW, FIRST, ...POSIX_ONLY],
-          // Files of one thread share what they have imported, compiled as it is. No module keeps anything that another
+          // Files of one worker share what they have imported, compiled as it is. No module keeps anything that another
           // test could notice.
           isolate: false,
           setupFiles: [REGISTER, LEFT_RUNNING],

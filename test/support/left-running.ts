@@ -1,5 +1,5 @@
 /**
- * Fails a test file that leaves a real client or server running. Test files share their threads, so such a client
+ * Fails a test file that leaves a real client or server running. Test files share their workers, so such a client
  * keeps reconnecting, and writes to the server of any later test that gets the same port.
  */
 import { afterAll, expect, vi } from "vitest";

@@ -24,7 +24,7 @@ test.each([
   [128, 512, 4],
   [16, 2, 2],
   [16, 0.5, 1],
-])("%i cores and %d GiB give %i threads", (cores, gibibytes, workers) => {
+])("%i cores and %d GiB give %i workers", (cores, gibibytes, workers) => {
   expect(workersFor(cores, gibibytes * 2 ** 30)).toBe(workers);
 });
 

@@ -35,7 +35,7 @@ export function registryVariables(env: NodeJS.ProcessEnv): Record<string, string
 }
 
 /**
- * Each thread compiles all code again and claims one of the 31 blocks of free-port.ts, so more gain little. A container
+ * Each worker compiles all code again and claims one of the 31 blocks of free-port.ts, so more gain little. A container
  * may also report the cores of its host, but get the time of one or two.
  */
 const WORKERS_MAX = 4;

@@ -1,4 +1,4 @@
-/** In a process of its own, because a thread cannot change its time zone. */
+/** In a process of its own, because the time zone would remain for later test files. */
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
 

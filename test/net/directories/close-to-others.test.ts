@@ -65,7 +65,7 @@ function openToAll(site: Site): void {
   expect(readableByOthers(site)).not.toEqual([]);
 }
 
-/** A thread cannot set the umask, so the modes depend on that of the machine. */
+/** The modes depend on the umask of the machine. */
 function expectNewModes(site: Site): void {
   const [file, directory] = [0o640, 0o770].map((mode) => (mode & fs.statSync(site.path("data")).mode).toString(8));
   const directories = namesIn(site).filter((name) => isDirectory(site.path(name)));

@@ -20,7 +20,7 @@ function likeWindows(): void {
   const restore = imitate();
   onTestFinished(() => {
     restore();
-    // That has also reset the named imports of node:process, which the kit's tests in this thread need.
+    // That has also reset the named imports of node:process, which the kit's tests in this worker need.
     exportBuiltins();
   });
 }

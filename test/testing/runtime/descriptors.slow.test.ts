@@ -1,4 +1,4 @@
-/** In a process of its own: descriptors belong to all threads, and vitest's other threads keep some for long. */
+/** In a process of its own, because a worker keeps descriptors of earlier test files for long. */
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
