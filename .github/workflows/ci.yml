@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [checkout, commands, libraries, ensembles, clients, runtimes, deployments, endurance, platforms]
+        part: [checkout, commands, libraries, servers, ensembles, clients, runtimes, deployments, endurance, platforms]
         full: ["${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}"]
         exclude:
           - { part: deployments, full: false }

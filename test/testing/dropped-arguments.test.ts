@@ -6,7 +6,7 @@ import { exclusive, linearizable, simulate } from "../../testing/index.ts";
 import { validateOptions } from "../../testing/simulate/options.ts";
 import { warningsOf } from "../support/warnings.ts";
 
-const once = (body) => simulate({ runs: 1, faults: [], shrinkFor: 0, intended: ["never-exercised"] }, body);
+const once = (body) => simulate({ runs: 1, faults: [], shrinkFor: 0, strict: false }, body);
 
 test("connect applies the options that follow the hosts", async () => {
   const timeouts = [];

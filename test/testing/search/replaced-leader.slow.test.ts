@@ -51,7 +51,7 @@ test.each([
   { batches: 1 },
   ...fullOnly({ sessionTimeout: 1000 }, { sessionTimeout: 10_000, poll: 1000 }, { sessionTimeout: 30_000 }),
 ])("a read after sync misses a write, with %j", async (settings) => {
-  for (const seed of sample(SEEDS, 3)) {
+  for (const seed of sample(SEEDS)) {
     const { message } = await failureOf(simulate({ seed, shrinkFor: 0 }, handsOver(sync, settings)));
     expect(message).toMatch(/^a stored batch is found[^]*\n {2}stale sync: .*Write first/);
   }
@@ -81,7 +81,7 @@ const inRounds = (sessionTimeout, gap) => (world) => {
 test.each([[4000, 200], [1000, 0], ...fullOnly([4000, 0], [2000, 200], [30_000, 200])])(
   "so does a reader that does not wait, with a session of %i ms and pauses of %i ms",
   async (sessionTimeout, gap) => {
-    for (const seed of sample(SEEDS, 3))
+    for (const seed of sample(SEEDS))
       expect((await failureOf(simulate({ seed, shrinkFor: 0 }, inRounds(sessionTimeout, gap)))).message).toContain(
         "stale sync",
       );
