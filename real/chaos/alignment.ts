@@ -17,8 +17,8 @@ const RETRY_WITHIN = 8;
 export interface Hit {
   /** The baseline's step. */
   readonly step: Step;
-  /** The client sent the same request once more than in the baseline. */
-  readonly wasRetried: boolean;
+  /** The reply to the same request, if the client sent that once more than in the baseline. */
+  readonly retry: Step | undefined;
 }
 
 export class Alignment {
@@ -41,7 +41,7 @@ export class Alignment {
       this.#aligned.set(pair, align(stepsOf(this.#run, fired.client), stepsOf(this.#baseline, target.client)));
     const aligned = this.#aligned.get(pair)!;
     const step = aligned.get(fired) ?? (tokenOf(fired) === tokenOf(target) ? target : undefined);
-    return step && { step, wasRetried: repetitionsOf(fired, this.#run).some((one) => !aligned.has(one)) };
+    return step && { step, retry: repetitionsOf(fired, this.#run).find((one) => !aligned.has(one)) };
   }
 }
 
@@ -49,13 +49,8 @@ export function counted({ steps }: Recording, when: PacketPoint): Step[] {
   return steps.filter((step) => (step.client === when.to || step.owner === when.to) && isCounted(step, when.says));
 }
 
-/** The step at a trigger, if the same request follows soon. */
-export function retriedStep(run: Recording, when: PacketPoint): Step | undefined {
-  const fired = counted(run, when)[when.nth - 1];
-  return fired !== undefined && repetitionsOf(fired, run).length > 0 ? fired : undefined;
-}
-
-function repetitionsOf(step: Step, run: Recording): Step[] {
+/** The replies to the same request that follow soon. */
+export function repetitionsOf(step: Step, run: Recording): Step[] {
   const own = stepsOf(run, step.client);
   const next = own.indexOf(step) + 1;
   return own.slice(next, next + RETRY_WITHIN).filter(({ says }) => says === step.says);

@@ -94,8 +94,8 @@ export class Placer {
   readonly #tries = new Map<string, Map<string | Point, number>>();
   readonly #uses = new Map<FaultName, number>();
   readonly #lostReply = new Set<Point>();
-  /** By the shape of a step: whether the client repeated the request when its reply was last lost. */
-  readonly #retried = new Map<string, boolean>();
+  /** By the shape of a step: the reply to its retry, if the client made one when the first reply was last lost. */
+  readonly #retries = new Map<string, Step | undefined>();
   readonly #placed = new WeakMap<ControlFault, Proposal | "follows">();
   #latest: Recording;
 
@@ -187,7 +187,7 @@ export class Placer {
       const isAtReply = when !== undefined && "says" in when && when.to !== undefined;
       const mayMove = placed.schedule === this.#baseline && isAtStep(placed.point) && isAtReply;
       const hit = mayMove ? alignment.of(step, when) : undefined;
-      if (hit !== undefined && placed.fault === "lost-reply") this.#retried.set(shapeOf(hit.step), hit.wasRetried);
+      if (hit !== undefined && placed.fault === "lost-reply") this.#retries.set(shapeOf(hit.step), hit.retry);
       const point = mayMove ? this.#atStep.get(hit?.step) : placed.point;
       if (!point?.faults.includes(placed.fault as FaultName)) continue;
       this.#planner.countTried(point, placed.fault);
@@ -314,10 +314,9 @@ export class Placer {
       ({ point: { step } }) =>
         "says" in when &&
         step.owner === when.to &&
-        isCounted(step, when.says) &&
         // A wait or an idle time begins after the retry of its step.
         this.#positions.get(step)! < this.#positions.get(point.step)! + (delay === undefined ? 0 : 1) &&
-        this.#retried.get(shapeOf(step)),
+        this.#isRetryCounted(step, when.says),
     );
     const records = recordsOf(fault as FaultName, {
       trigger: {
@@ -332,6 +331,12 @@ export class Placer {
     });
     for (const [i, record] of records.entries()) this.#placed.set(record.fault, i === 0 ? proposal : "follows");
     return records;
+  }
+
+  /** A retry may be refused, because the first attempt has taken effect. */
+  #isRetryCounted(step: Step, says: string): boolean {
+    const retry = this.#retries.get(shapeOf(step));
+    return retry !== undefined && isCounted({ ...step, isRefused: retry.isRefused }, says);
   }
 
   #count({ point, fault }: Proposal, times: number): void {

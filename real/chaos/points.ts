@@ -152,7 +152,7 @@ export function triggerOf(
   const request = stable.slice(0, Math.max(kept, step.op.length + 1));
   // A command that first creates a node without its parent repeats that after each fault, which must not move the trigger.
   const isAlsoRefused = !step.isRefused && steps.some((one) => one.isRefused && one.says === request);
-  const says = isAlsoRefused && request.endsWith(":") ? `${request} ${DONE}` : request;
+  const says = isAlsoRefused && request === `${step.op} ${step.path}:` ? `${request} ${DONE}` : request;
   const isEntry = step.op === ENTERS;
   const matching = steps.filter((one) => isCounted(one, says) && (isEntry || one.owner === step.owner));
   const nth = matching.indexOf(step) + 1;

@@ -6,9 +6,10 @@ import { ENTERS } from "../../sim/faults/when.ts";
 import type { Planned } from "../control/records.ts";
 import { ANY, COPY, HOLDER, resolveRoles } from "../control/records.ts";
 import { dropFaults } from "../drop-faults.ts";
-import { counted, retriedStep } from "./alignment.ts";
+import { counted, repetitionsOf } from "./alignment.ts";
 import type { Outcome } from "./run.ts";
 import type { Schedule } from "./schedule.ts";
+import { isCounted } from "./steps.ts";
 
 export interface Trials {
   /** Runs a schedule, and returns the outcome if it is the same failure. */
@@ -52,10 +53,10 @@ export async function shrink(failed: Outcome, trials: Trials): Promise<boolean> 
 
 /** Adjusts the triggers' counts: without a removed fault, the retry that it caused no longer occurs. */
 function recounted(kept: readonly Planned[], { schedule, recording }: Outcome): Planned[] {
-  const retried = schedule.faults.flatMap(({ when, fault }) => {
+  const disturbed = schedule.faults.flatMap(({ when, fault }) => {
     const isRemoved = !kept.some((one) => one.fault === fault);
     return isRemoved && ["cut", "expire"].includes(fault.kind) && "says" in when
-      ? (retriedStep(recording, when) ?? [])
+      ? (counted(recording, when)[when.nth - 1] ?? [])
       : [];
   });
   return kept.map((planned) => {
@@ -63,7 +64,9 @@ function recounted(kept: readonly Planned[], { schedule, recording }: Outcome): 
     if (!("says" in when)) return planned;
     const gone = counted(recording, when)
       .slice(0, when.nth - 1)
-      .filter((step) => retried.includes(step)).length;
+      .filter((step) => disturbed.includes(step))
+      .flatMap((step) => repetitionsOf(step, recording).slice(0, 1))
+      .filter((retry) => isCounted(retry, when.says)).length;
     return gone === 0 ? planned : { ...planned, when: { ...when, nth: when.nth - gone } };
   });
 }

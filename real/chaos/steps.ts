@@ -15,7 +15,7 @@ export interface Step {
   readonly path: string;
   /** The text that a trigger matches: the decoded reply, without its result. */
   readonly says: string;
-  /** The reply is an error, so the request has changed nothing. */
+  /** The reply is an error, so the request has changed nothing. A `multi` that fails has no such reply. */
   readonly isRefused: boolean;
   /** The time since the first step. */
   readonly at: Millis;

@@ -16,6 +16,12 @@ type Program = (prng: Prng) => readonly string[];
 const SESSION = "session 1.0 for 2000 ms";
 const reply = (request: string) => `${request}: done, zxid 1:1`;
 
+/** The first attempt has already created or deleted /fixed. */
+const retryOf = (line: string) =>
+  line
+    .replace("create /fixed: done", "create /fixed: NODEEXISTS")
+    .replace("delete /fixed: done", "delete /fixed: NONODE");
+
 /** `retried`: the indexes of the requests that the command had to repeat. */
 function play(lines: readonly string[], schedule: Schedule) {
   const log = new StepLog();
@@ -35,7 +41,7 @@ function play(lines: readonly string[], schedule: Schedule) {
     return due.some(({ fault }) => fault.kind === "cut");
   };
   for (const [index, line] of lines.entries()) {
-    while (isLost(line) && !line.startsWith("closeSession")) {
+    for (let sent = line; isLost(sent) && !line.startsWith("closeSession"); sent = retryOf(line)) {
       retried.add(index);
       if (line !== SESSION) while (isLost(SESSION)) retried.add(index);
     }
@@ -129,6 +135,22 @@ test("a refused write that another fault has repeated does not move the trigger 
 
 test("the lost reply of a refused write does not count for one that took effect", () => {
   expect(firstLoss([CREATED], [REFUSED, CREATED])).toEqual({ retried: [1], tried: 0 });
+});
+
+test("a refused retry does not move the later triggers of writes that take effect", () => {
+  const round = ["create /fixed", "getData /a", "getData /a", "getData /a", "delete /fixed"].map(reply);
+  const rounds = Array.from({ length: 30 }, () => round).flat();
+  const program = () => [SESSION, "delete /fixed: NONODE, zxid 1:1", ...rounds, "create /fixed: NODEEXISTS, zxid 1:1"];
+  for (const seed of [1, 2, 3]) {
+    const { played } = search(program, { seed, runs: 5, faults: ["lost-reply"] });
+    // The first run has not seen yet that the command retries.
+    for (const { schedule, struck } of played.slice(1)) expect(struck).toHaveLength(schedule.faults.length);
+  }
+});
+
+test("a path that continues after a colon gets a trigger that can fire", () => {
+  const program = () => [SESSION, "create /host: NONODE, zxid 1:1", reply("create /host:9092")];
+  expect(search(program, { faults: ["lost-reply"] }).retried).toContain(2);
 });
 
 test("--span N injects faults only among the first N writes, and counts the injection points it skips", () => {

@@ -74,6 +74,19 @@ test("when shrinking removes a fault, later nth-request triggers are lowered by 
   expect(result.faults).toEqual([lost(2)]);
 });
 
+test("a retry that was refused does not lower a trigger that counts only the writes that took effect", async () => {
+  const lost = (nth: number): Planned => ({
+    when: { says: "create /lock: done", to: "client1", nth },
+    fault: { kind: "cut", from: "client1", to: "servers", how: "reset" },
+  });
+  const log = new StepLog();
+  for (const result of ["done", "NODEEXISTS", "done", "done"])
+    log.add("client1", `create /lock: ${result}, zxid 1:1`, 0, 0);
+  const failed = { ...failedWith([lost(1), lost(3)]), recording: { steps: log.steps, end: 0 } };
+  const result = await shrunk(failed, (some) => some.some(({ when }) => when.nth === 3));
+  expect(result.faults).toEqual([lost(3)]);
+});
+
 test("while shrinking a hang, a run times out after twice the longest run so far plus a session timeout", () => {
   const hung = { schedule: { ...DEFAULTS, faults }, pace: { silence: 300, total: 60_000 } };
   expect(hangLimitsFor(hung, { silence: 500, total: 4000 })).toEqual({ silence: 3000, total: 10_000 });
