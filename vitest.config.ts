@@ -2,14 +2,8 @@ import { existsSync } from "node:fs";
 import { availableParallelism, tmpdir, totalmem } from "node:os";
 import path from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
-import { V8_FLAGS } from "./cli/workers/v8-flags.ts";
 import { LongTests } from "./test/support/long-tests.ts";
-import { checkPaths, isolateEnvironment, workersFor } from "./test/support/machine.ts";
-
-/** Optimizing a function that only a few tests call costs more time than it saves. */
-const OPTIMIZE_LATER = process.versions.node.startsWith("20.")
-  ? "--interrupt-budget=400000"
-  : "--invocation-count-for-turbofan=30000";
+import { checkPaths, isolateEnvironment, WORKER_FLAGS, workersFor } from "./test/support/machine.ts";
 
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
@@ -64,8 +58,7 @@ export default defineConfig({
     hookTimeout: 120_000,
     // Not threads: while one thread starts a process, that process keeps open the ports that another thread has closed.
     pool: "forks",
-    // Most of the tests' time goes to simulations.
-    execArgv: [...V8_FLAGS, OPTIMIZE_LATER],
+    execArgv: [...WORKER_FLAGS],
     reporters: [
       "default",
       ...(process.env["CI_STAGE"] === "test" ? [new LongTests()] : []),

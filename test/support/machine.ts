@@ -1,4 +1,11 @@
 /** What a run of the tests takes from the machine, and what it sets itself. vitest.config.ts applies this. */
+import { V8_FLAGS } from "../../cli/workers/v8-flags.ts";
+
+/** Most of the tests' time goes to simulations. Optimizing a function that only a few tests call costs more than it saves. */
+export const WORKER_FLAGS: readonly string[] = [
+  ...V8_FLAGS,
+  process.versions.node.startsWith("20.") ? "--interrupt-budget=400000" : "--invocation-count-for-turbofan=30000",
+];
 
 /** Settings of a server or a client, which a machine that runs ZooKeeper may have. */
 const OF_ZOOKEEPER = /^(ZOO_|ZOOKEEPER_|ZOOCFG|KAFKA_|KRB5)|^((CLIENT_|SERVER_)?JVMFLAGS|ALLOW_ANONYMOUS_LOGIN)$/;
