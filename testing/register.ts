@@ -14,6 +14,7 @@ import "./platform/load-order.ts";
 import "./runtime/kept-functions.ts";
 import { installGlobals, keepDate } from "./runtime/globals.ts";
 import { installBuiltins } from "./runtime/builtins.ts";
+import { keepExit } from "./runtime/process.ts";
 import { observeNodeAssert } from "./runners/node-assert.ts";
 
 if ("bun" in process.versions)
@@ -23,3 +24,4 @@ installGlobals();
 installBuiltins();
 // As a setup file of vitest, this module runs again before each test file.
 keepDate();
+keepExit();

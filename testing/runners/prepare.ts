@@ -1,6 +1,7 @@
 /** Adapts the test runner to simulated processes. */
 import { jestListeners } from "../platform/jest.ts";
 import { watchKeptFunctions } from "../runtime/kept-functions.ts";
+import { keepExit } from "../runtime/process.ts";
 import { observeExpects } from "./expect-calls.ts";
 import { simulateNodeWaits } from "./node-test.ts";
 import { isVitest, reportMissing, vitestExports, vitestWorker } from "../platform/vitest.ts";
@@ -14,6 +15,7 @@ export function prepareTestRunner(): void {
   if (endWatch !== undefined) jestListeners()?.push(({ name }) => void (name === "teardown" && endWatch()));
   observeExpects();
   if (!isVitest()) return simulateNodeWaits();
+  keepExit();
   simulateVitestWaits();
   correctSourceMapLookup();
   if (vitestExports() === undefined) {

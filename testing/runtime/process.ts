@@ -58,6 +58,15 @@ export function installProcess(): void {
   installOwnProperties();
 }
 
+/**
+ * After each file, a worker process of vitest puts back the real `process.exit`, as a bound function. A test's own
+ * replacement, such as a mock, has source text and stays.
+ */
+export function keepExit(): void {
+  if (String(Reflect.get(process, "exit")).includes("[native code]"))
+    patch(process, "exit", exit as Simulated<AnyFunction>);
+}
+
 /** Updates the named imports of built-in modules. `env` and `argv` are read once, so they become views. */
 export function exportBuiltins(): void {
   const names = ["env", "argv"] as const;

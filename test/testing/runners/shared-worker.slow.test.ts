@@ -106,3 +106,25 @@ test("a simulation that outlasts its file fails the run, even if it ends during 
   const next = `${IMPORTS} test("waits", () => ((globalThis.isNextFile = true), globalThis.forgotten));`;
   expect(runInOrder({ forgets, next }, 1)).toMatch(/forgotten: The test file ended while.*\[not-awaited\]/);
 });
+
+test.each([
+  ["process.exit", ["vivarium/testing/register"]],
+  ["(code) => process.exit(code)", []],
+])("%s ends only a simulated process in a later file too, with setupFiles %j", (exit, setupFiles) => {
+  const text = `${IMPORTS}
+    const exit = ${exit};
+    test("exits", async () => {
+      await once((world) => world.process("ann", () => (exit(0), assert.fail("went on"))).done);
+      // Node runs no more callbacks of nextTick once its real exit has begun.
+      await new Promise(process.nextTick);
+    });
+    test("a mock applies", async () => {
+      const mock = vi.spyOn(process, "exit").mockImplementation(() => {});
+      await once((world) => world.process("ann", () => process.exit(3)).done);
+      expect(mock).toHaveBeenCalledWith(3);
+      mock.mockRestore();
+    });`;
+  // A single worker gets all files in one batch. Of two workers, one gets a second batch.
+  const settings = { setupFiles, pool: "forks", maxWorkers: 2 };
+  expect(runInOrder({ a: text, b: text, c: text }, 0, settings)).toContain("6 passed");
+});
