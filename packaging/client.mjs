@@ -3,7 +3,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import spawn from "cross-spawn";
+import { spawnSync } from "cross-spawn";
 import { build } from "esbuild";
 import { declarationsOf, reexportedTypes } from "./declarations.mjs";
 
@@ -21,7 +21,7 @@ try {
   write("package.json", `${JSON.stringify(manifest(), undefined, 2)}\n`);
   cpSync("LICENSE", path.join(stage, "LICENSE"));
   cpSync("packaging/client.md", path.join(stage, "README.md"));
-  process.exitCode = spawn.sync("npm", ["pack", stage, ...process.argv.slice(2)], { stdio: "inherit" }).status ?? 1;
+  process.exitCode = spawnSync("npm", ["pack", stage, ...process.argv.slice(2)], { stdio: "inherit" }).status ?? 1;
 } finally {
   rmSync(stage, { recursive: true, force: true });
 }

@@ -16,6 +16,7 @@ import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { StepsOptions } from "./for-all/fast-check-steps.ts";
 import { steps, STEPS_OPTIONS } from "./for-all/fast-check-steps.ts";
+import type { Shrinks } from "./for-all/library.ts";
 import { streamOf } from "./for-all/library.ts";
 import { drawClientFaults, GENERATED } from "./faults/faults.ts";
 import { simplerThan } from "./report/shrink.ts";
@@ -112,7 +113,7 @@ class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
   override canShrinkWithoutContext(value: unknown): value is ScheduledFault {
     return typeof value === "object" && value !== null && "fault" in value;
   }
-  override shrink(value: ScheduledFault): fc.Stream<fc.Value<ScheduledFault>> {
+  override shrink(value: ScheduledFault): Shrinks<ScheduledFault> {
     const simpler = Array.from(simplerThan(value), (one) => new fc.Value(one, undefined)).values();
     return streamOf(simpler);
   }

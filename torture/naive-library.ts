@@ -94,7 +94,7 @@ class NaiveLibrary implements ReadOnlySession {
       const request = this.#packets.connect(this.#lastZxid, this.#options.sessionTimeout, this.#session, false);
       socket.write(request.take());
     });
-    socket.on("data", (chunk) => this.#onData(chunk));
+    socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     // The close handler deals with errors.
     socket.on("error", () => {});
     socket.on("close", () => this.#onClose());

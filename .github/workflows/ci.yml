@@ -26,8 +26,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
-      # Debian 12 with git, make and a C compiler.
-      image: node:20-bookworm
+      # Debian 12 with git, make and a C compiler. The release is fixed, because a test fails for each name that a later one adds.
+      image: node:26.15-bookworm
       # Without an init process, killed servers would stay as zombies. .ci/full makes namespaces and runs containers.
       options: --init ${{ matrix.full && '--privileged' || '' }}
     steps:
@@ -61,7 +61,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run build
@@ -113,6 +113,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - run: npm ci
       - run: npm test

@@ -23,7 +23,7 @@ export function startThread(module: string, onReply: (reply: Reply) => void): Po
   };
 }
 
-/** Starts a built module, or its source through tsx: on Node 20 a thread inherits no loader. */
+/** Starts a built module, or its source through tsx. */
 function threadOf(main: URL, options: WorkerOptions): Worker {
   if (existsSync(main)) return new Worker(main, options);
   const tsx = JSON.stringify(import.meta.resolve("tsx/esm/api"));

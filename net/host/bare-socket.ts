@@ -191,11 +191,11 @@ export class BareSocket {
    * never made paused: a socket that has not begun to read does so a tick after `resume`, even if `pause` came between.
    */
   wrap(onread: net.OnReadOpts): net.Socket {
-    // `handle` is what net.Server itself passes; the types name only the rest.
+    // `handle` is what net.Server itself passes; the types allow only a `BoundSocket`.
     const options = { handle: this.#handle, allowHalfOpen: true, onread };
     try {
       this.#handle.readStop();
-      return new net.Socket(options);
+      return new net.Socket(options as unknown as net.SocketConstructorOpts);
     } catch (error) {
       // This connection is lost, as if by a reset.
       this.#sockets.fail(error);

@@ -1,6 +1,6 @@
 /** An HTTP port with limits on connections, sizes and time. It shares the event loop with the server's clients. */
 import { once } from "node:events";
-import type http from "node:http";
+import http from "node:http";
 import net from "node:net";
 import type { Facts, Millis } from "../../core/actor.ts";
 import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
@@ -53,8 +53,7 @@ export async function listenHttp(options: HttpOptions, handle: Handler, facts: F
       else reply(response, 500, "Internal error\n");
     });
   };
-  // On Node 22, an import also loads the HTTP client, whose WebAssembly reserves 10 GiB of address space.
-  const parser = process.getBuiltinModule("node:http").createServer(
+  const parser = http.createServer(
     {
       maxHeaderSize: HEADER_BYTES_MAX,
       headersTimeout,

@@ -17,16 +17,14 @@ const NO_PAGE =
 export async function statusPage(settings: AdminSettings): Promise<string> {
   const file = packageFile(PAGE);
   if (file === undefined) return NO_PAGE;
-  return (
-    (await readFile(file, "utf8"))
-      .replace("STATUS_URL", () => encodeURI(`${settings.commandUrl}/status`))
-      // A policy cannot name an IPv6 address. The page still links such a member.
-      .replace("MEMBER_ORIGINS", () =>
-        memberOrigins(settings)
-          .filter((origin) => !origin.includes("["))
-          .join(" "),
-      )
-  );
+  return (await readFile(file, "utf8"))
+    .replace("STATUS_URL", () => encodeURI(`${settings.commandUrl}/status`))
+    // A policy cannot name an IPv6 address. The page still links such a member.
+    .replace("MEMBER_ORIGINS", () =>
+      memberOrigins(settings)
+        .filter((origin) => !origin.includes("["))
+        .join(" "),
+    );
 }
 
 /** The origins of the members' pages, which may read each other's `status`. */

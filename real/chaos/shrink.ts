@@ -75,19 +75,15 @@ function recounted(kept: readonly Planned[], { schedule, recording }: Outcome): 
 function aimedAtFirstHolder(faults: readonly Planned[], section: string | undefined): Planned[] {
   if (section === undefined) return [];
   const when = { process: ANY, nth: 1, logs: `${ENTERS} ${section}` };
-  return (
-    faults
-      // The partition that ends an outage names every client.
-      .filter(
-        ({ fault }) =>
-          ["expire", "pause", "strand"].includes(fault.kind) ||
-          (fault.kind === "partition" && fault.groups[0]?.length === 1),
-      )
-      .flatMap(({ fault }) =>
-        resolveRoles(fault, (name) => [name === COPY || name.startsWith("client") ? HOLDER : name]),
-      )
-      .map((fault) => ({ when, fault }))
-  );
+  return faults
+    // The partition that ends an outage names every client.
+    .filter(
+      ({ fault }) =>
+        ["expire", "pause", "strand"].includes(fault.kind) ||
+        (fault.kind === "partition" && fault.groups[0]?.length === 1),
+    )
+    .flatMap(({ fault }) => resolveRoles(fault, (name) => [name === COPY || name.startsWith("client") ? HOLDER : name]))
+    .map((fault) => ({ when, fault }));
 }
 
 /** A command that hangs or gives up meets no later trigger, so the last fault is the likeliest cause, unless it only delays. */

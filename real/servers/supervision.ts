@@ -54,6 +54,6 @@ export function stopWithParent(running: () => RunningServer | undefined): () => 
   else stop();
   return () => {
     process.off("disconnect", stop).off("message", onMessage);
-    if (process.connected) process.disconnect();
+    if (process.connected) process.disconnect?.();
   };
 }

@@ -89,7 +89,12 @@ export class Release {
   replayRun(file: string, program: string): unknown {
     // Another first seed, so that a search that ignored the file would not find the same run.
     const env = { VIVARIUM_REPLAY: this.path(file), VIVARIUM_SEED: "500" };
-    return JSON.parse(runNode([this.path(program)], { cwd: new Site().root, env }).stdout);
+    return JSON.parse(
+      runNode(["--import", new URL("fast-check-4.mjs", import.meta.url).href, this.path(program)], {
+        cwd: new Site().root,
+        env,
+      }).stdout,
+    );
   }
 
   /** Compares the data, stat and ACL of `/app` and its children with what the release served. */

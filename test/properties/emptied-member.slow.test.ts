@@ -1,5 +1,5 @@
 /** A simulated member with the old data runs beside two that have begun anew, and another process removes its files. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SimStorage } from "../support/sim-storage.ts";
 import { sized } from "../support/size.ts";
@@ -38,7 +38,7 @@ function expectJoinedAndSaved(world, old) {
   expect(world.problems).toEqual([]);
 }
 
-test("it saves its tree and joins, also if it is stopped at any moment", () => {
+test("it saves its tree and joins, also if it is stopped at any moment", async () => {
   const select = fc.constantFrom(undefined, (name) => /log\.|snapshot|Epoch/.test(name));
   const property = fc.property(settings, select, fc.option(fc.nat(1400)), (given, removed, stopAfter) => {
     const { world, old } = stranded(given);
@@ -52,10 +52,10 @@ test("it saves its tree and joins, also if it is stopped at any moment", () => {
     }
     expectJoinedAndSaved(world, old);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("once it has given its history up, no power loss takes the saved tree", () => {
+test("once it has given its history up, no power loss takes the saved tree", async () => {
   const property = fc.property(settings, fc.nat(300), (given, delay) => {
     const { world, old } = stranded(given);
     world.remove(old);
@@ -65,7 +65,7 @@ test("once it has given its history up, no power loss takes the saved tree", () 
     old.start();
     expectJoinedAndSaved(world, old);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test.each(

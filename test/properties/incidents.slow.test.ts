@@ -12,9 +12,9 @@ const RUNS = {
   endOnFailure: true,
 };
 
-test("a hand-written incident with ordinary faults passes all phases", { timeout: 60_000 * RUNS.numRuns }, () => {
+test("a hand-written incident with ordinary faults passes all phases", { timeout: 60_000 * RUNS.numRuns }, async () => {
   const passes = (file) => {
     expect(runScenario(readScenario(file)).violation).toBeUndefined();
   };
-  fc.assert(fc.property(incidentFiles, passes), RUNS);
+  await fc.assert(fc.property(incidentFiles, passes), RUNS);
 });

@@ -1,5 +1,5 @@
 /** Requests, watches and restarts while the counters of old nodes pass their ends. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { create, getChildren2, getData, remove, setACL, setData, sync } from "../../core/client/operations.ts";
 import { multi } from "../../core/client/transactions.ts";
@@ -174,10 +174,10 @@ function expectTrees(world, model) {
   }
 }
 
-test("old nodes answer as the model does, while their counters pass their ends", () => {
+test("old nodes answer as the model does, while their counters pass their ends", async () => {
   const passed = new Set();
   const property = fc.property(plan, (given) => run(given).forEach((end) => passed.add(end)));
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
   const alone = PATHS.map((path) => `${path} alone`);
   const inMultis = ["/version-max", "/version-any", PARENT].map((path) => `${path} in a multi`);
   expect(passed).toEqual(new Set([...alone, ...inMultis, "a watch fires without a change"]));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { tryRecovery } from "../../sim/checkers/recovery-check/trial.ts";
@@ -33,7 +33,7 @@ function strike(world, prng, { after, eighths, from, spares }) {
 describe.each([1, 3])("another process removes any files of %i running servers", (servers) => {
   const removals = fc.array(removal, { minLength: 1, maxLength: 3 });
 
-  test("after the repair and a power loss, all start unaided with every acknowledged write", () => {
+  test("after the repair and a power loss, all start unaided with every acknowledged write", async () => {
     const property = fc.property(settings, removals, (given, all) => {
       const [world, prng] = [new BusyServers({ ...given, servers }), new Prng(given.seed)];
       for (const one of all) {
@@ -47,10 +47,10 @@ describe.each([1, 3])("another process removes any files of %i running servers",
       if (servers === 1) expect(world.failed).toEqual([]);
       world.expectRestart();
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  test("a stop at any moment exits with 0, and loses nothing", () => {
+  test("a stop at any moment exits with 0, and loses nothing", async () => {
     const property = fc.property(settings, removal, fc.nat(1300), (given, one, delay) => {
       const world = new BusyServers({ ...given, servers });
       strike(world, new Prng(given.seed), one);
@@ -60,10 +60,10 @@ describe.each([1, 3])("another process removes any files of %i running servers",
       for (const { exit } of world.hosts) expect(exit).toMatchObject({ kind: "halted", code: 0 });
       world.expectRestart();
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  test("after a crash at any step of the repair, a server has all that it promised, or reports damage", () => {
+  test("after a crash at any step of the repair, a server has all that it promised, or reports damage", async () => {
     const seen = { whole: 0, damaged: 0 };
     const property = fc.property(settings, removal, (given, one) => {
       const [world, prng] = [new BusyServers({ ...given, servers }), new Prng(given.seed)];
@@ -91,12 +91,12 @@ describe.each([1, 3])("another process removes any files of %i running servers",
       world.pass(1100);
       world.untilServing();
     });
-    fc.assert(property, { ...RUNS, numRuns: sized(60, 1000) });
+    await fc.assert(property, { ...RUNS, numRuns: sized(60, 1000) });
     expect(Math.min(seen.whole, seen.damaged)).toBeGreaterThan(50);
   });
 });
 
-test("members that lose only small files keep their roles and their clients", () => {
+test("members that lose only small files keep their roles and their clients", async () => {
   const property = fc.property(settings, fc.array(smallRemoval, { minLength: 1, maxLength: 3 }), (given, all) => {
     const [world, prng] = [new BusyServers({ ...given, servers: 3 }), new Prng(given.seed)];
     world.roleChanges = 0;
@@ -108,10 +108,10 @@ test("members that lose only small files keep their roles and their clients", ()
     expect([world.roleChanges, world.failed]).toEqual([0, []]);
     world.expectRestart();
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("members that lose more files while they write their small ones lose no write", () => {
+test("members that lose more files while they write their small ones lose no write", async () => {
   const property = fc.property(settings, removal, fc.nat(100), (given, second, after) => {
     const world = new BusyServers({ ...given, servers: 3 });
     for (const host of world.hosts) world.remove(host, (name) => name.endsWith("Epoch"));
@@ -121,10 +121,10 @@ test("members that lose more files while they write their small ones lose no wri
     world.untilServing();
     world.expectRestart();
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("a second removal, during the election that follows a leader's repair, halts no member", () => {
+test("a second removal, during the election that follows a leader's repair, halts no member", async () => {
   const property = fc.property(settings, fc.nat(200), (given, delay) => {
     const world = new BusyServers({ ...given, servers: 3 });
     world.remove(world.ensemble.host(world.ensemble.leader()));
@@ -136,10 +136,10 @@ test("a second removal, during the election that follows a leader's repair, halt
     world.untilServing();
     world.expectRestart();
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("three seconds after a series of removals that has made roles fail, no member waits", () => {
+test("three seconds after a series of removals that has made roles fail, no member waits", async () => {
   const pauses = fc.array(fc.integer({ min: 60, max: 260 }), { minLength: 15, maxLength: 15 });
   const property = fc.property(settings, pauses, (given, all) => {
     const world = new BusyServers({ ...given, servers: 3 });
@@ -149,22 +149,25 @@ test("three seconds after a series of removals that has made roles fail, no memb
     expect(world.hosts.filter((host) => world.statusOf(host)?.waiting).map(({ name }) => name)).toEqual([]);
     expect([...world.hosts.flatMap(({ exit }) => exit ?? []), ...world.problems]).toEqual([]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test.each(sample(["gz", "bak"]))("after the repair, no member needs the logs that were renamed to *.%s", (suffix) => {
-  const property = fc.property(settings, fc.nat(1200), (given, delay) => {
-    const world = new BusyServers({ ...given, servers: 3 });
-    world.pass(delay);
-    for (const host of world.hosts) {
-      const logs = host.disk.names().filter((name) => name.includes("/log."));
-      world.remove(host, (name) => logs.includes(name));
-      for (const name of logs) host.disk.put(`${name}.${suffix}`, new Uint8Array(32).fill(1));
-    }
-    world.pass(1100);
-    world.untilServing();
-    for (const host of world.hosts) world.remove(host, (name) => name.endsWith(suffix));
-    world.expectRestart();
-  });
-  fc.assert(property, { ...RUNS, numRuns: sized(3, 300) });
-});
+test.each(sample(["gz", "bak"]))(
+  "after the repair, no member needs the logs that were renamed to *.%s",
+  async (suffix) => {
+    const property = fc.property(settings, fc.nat(1200), (given, delay) => {
+      const world = new BusyServers({ ...given, servers: 3 });
+      world.pass(delay);
+      for (const host of world.hosts) {
+        const logs = host.disk.names().filter((name) => name.includes("/log."));
+        world.remove(host, (name) => logs.includes(name));
+        for (const name of logs) host.disk.put(`${name}.${suffix}`, new Uint8Array(32).fill(1));
+      }
+      world.pass(1100);
+      world.untilServing();
+      for (const host of world.hosts) world.remove(host, (name) => name.endsWith(suffix));
+      world.expectRestart();
+    });
+    await fc.assert(property, { ...RUNS, numRuns: sized(3, 300) });
+  },
+);

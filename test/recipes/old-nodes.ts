@@ -201,7 +201,8 @@ export function testOldNodes(start): void {
     const { zk, whileAway } = await distantClient();
     await using own = new Sessions(() => zk);
     const ann = new GroupMember(own, "/group", "ann");
-    await Promise.all([ann.ready(), new GroupMember(await sessions(), "/group", "bob").ready()]);
+    const bob = new GroupMember(await sessions(), "/group", "bob");
+    await Promise.all([ann.ready(), bob.ready()]);
     await until("ann sees bob", () => ann.members.size === 2);
     await whileAway(async () => new GroupMember(await sessions(), "/group", "cat").ready());
     await until("ann sees cat", () => ann.members.size === 3);

@@ -1,5 +1,5 @@
 /** Recipes beside nodes that they did not name: those of kazoo, and those of a server whose sequence has overflowed. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { candidatesAt } from "../../recipes/elections/candidates.ts";
 import { Queue, ReadWriteLock } from "../../recipes/index.ts";

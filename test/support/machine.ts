@@ -2,10 +2,7 @@
 import { V8_FLAGS } from "../../cli/workers/v8-flags.ts";
 
 /** Most of the tests' time goes to simulations. Optimizing a function that only a few tests call costs more than it saves. */
-export const WORKER_FLAGS: readonly string[] = [
-  ...V8_FLAGS,
-  process.versions.node.startsWith("20.") ? "--interrupt-budget=400000" : "--invocation-count-for-turbofan=30000",
-];
+export const WORKER_FLAGS: readonly string[] = [...V8_FLAGS, "--invocation-count-for-turbofan=30000"];
 
 /** Settings of a server or a client, which a machine that runs ZooKeeper may have. */
 const OF_ZOOKEEPER = /^(ZOO_|ZOOKEEPER_|ZOOCFG|KAFKA_|KRB5)|^((CLIENT_|SERVER_)?JVMFLAGS|ALLOW_ANONYMOUS_LOGIN)$/;
@@ -26,7 +23,7 @@ const FOR_NPM = "TEST_REGISTRY_VARIABLES";
  */
 export function isolateEnvironment(env: NodeJS.ProcessEnv, isWholeSuite: boolean): string[] {
   const names = Object.keys(env);
-  // Node 20 reads these certificates at each start, for longer than the rest of the start takes.
+  // Only npm needs these.
   const forNpm = names.filter((name) => OF_PROXIES.test(name) || name === "NODE_EXTRA_CA_CERTS");
   env[FOR_NPM] ??= JSON.stringify(Object.fromEntries(forNpm.map((name) => [name, env[name]])));
   const foreign = names.filter((name) => OF_ZOOKEEPER.test(name) || OF_NODE.test(name));

@@ -1,5 +1,5 @@
 /** Random transactions over a small namespace, and what is needed to compare two trees. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import type { SessionId } from "../../core/base/ids.ts";
 import { hashBytes, hashKey } from "../../core/base/keyed-hash.ts";

@@ -1,5 +1,5 @@
 /** Neither the kit nor its client drops a misplaced argument in silence. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { faults, scenarios } from "../../testing/fast-check.ts";
 import { exclusive, linearizable, simulate } from "../../testing/index.ts";
@@ -49,8 +49,10 @@ test("the arbitraries refuse clients of the wrong type", () => {
   expect(() => scenarios({ clients: ["ann", "bob"] })).toThrow("clients must be a number");
 });
 
-test("faults ends with an error if its kinds give no fault", () => {
-  expect(() => fc.sample(faults({ clients: ["ann"], only: [] }), { seed: 1 })).toThrow("no fault can be generated");
+test("faults ends with an error if its kinds give no fault", async () => {
+  await expect(async () => fc.sample(faults({ clients: ["ann"], only: [] }), { seed: 1 })).rejects.toThrow(
+    "no fault can be generated",
+  );
 });
 
 test("world.connect applies the options that follow the hosts", () =>

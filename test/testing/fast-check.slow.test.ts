@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { ScheduledFault } from "../../sim/index.ts";
 import { readScenario, writeScenario } from "../../sim/index.ts";
 import { ONCE, replayOf, savedFailureOf } from "./failure.ts";
-import { check } from "./run-details.ts";
+import { check } from "../support/run-details.ts";
 import { simulate } from "../../testing/index.ts";
 import { faults, forAll, scenarios, steps } from "../../testing/fast-check.ts";
 
@@ -87,9 +87,9 @@ test("a model-based test's mismatch fails despite restartAfter, and its commands
   expect(failures).toEqual(["Error: mismatch at 11", "Error: mismatch at 11"]);
 });
 
-test("a generated scenario respects the generator's options, and can be saved as a file", () => {
+test("a generated scenario respects the generator's options, and can be saved as a file", async () => {
   const small = scenarios({ clients: 2, servers: 5, ops: ["multi", "reconnect"], only: ["pause"], within: 450 });
-  fc.assert(
+  await fc.assert(
     fc.property(small, (one) => {
       expect(one).toMatchObject({ voters: 5, calmAt: 450, clients: { length: 2 } });
       const all = one.clients.flatMap((client) => client.steps);
@@ -98,7 +98,7 @@ test("a generated scenario respects the generator's options, and can be saved as
     }),
     { seed: 1 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(scenarios(), (one) => {
       expect(readScenario(writeScenario(one))).toEqual(one);
     }),

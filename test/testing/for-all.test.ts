@@ -122,7 +122,9 @@ test("global settings: hooks surround every run, also those that shrink and repe
 });
 
 test("arbitraries: functions, endless streams and schedulers start afresh in each run", async () => {
-  const stream = isVersion4 ? fc.infiniteStream(fc.nat(9)) : Reflect.get(fc, "iterator")(fc.nat(9));
+  const stream = isVersion4
+    ? Reflect.get(fc, "infiniteStream")(fc.nat(9))
+    : fc.iterator(fc.nat(9), { minLength: Infinity });
   await failAndReplay(() =>
     forAll(QUICK, fc.func(fc.nat(9)), stream, fc.scheduler(), async (world, pure, numbers, scheduler) => {
       const order: number[] = [];

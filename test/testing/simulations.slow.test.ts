@@ -5,7 +5,7 @@ import { FAST_DISK } from "../../sim/world/disk/disk.ts";
 import { FAST_NETWORK, Simulator } from "../../sim/index.ts";
 import { simulations } from "../../testing/fast-check.ts";
 import { warningsOf } from "../support/warnings.ts";
-import { check } from "./run-details.ts";
+import { check } from "../support/run-details.ts";
 
 const HOSTS = ["a", "b", "c"];
 const WITHIN = 1000;

@@ -30,9 +30,12 @@ export function libraryOf(arbitrary: unknown): Library | undefined {
   return arbitrary instanceof required.Arbitrary ? required : undefined;
 }
 
-/** What an arbitrary's `shrink` returns. Version 5 of fast-check has no streams, and takes any iterator. */
-export function streamOf<T>(values: IterableIterator<T>): imported.Stream<T> {
-  return ("stream" in imported ? imported.stream(values) : values) as imported.Stream<T>;
+/** What an arbitrary's `shrink` returns: an iterator, or in version 4 of fast-check a stream. */
+export type Shrinks<T> = ReturnType<imported.Arbitrary<T>["shrink"]>;
+
+export function streamOf<T>(values: IteratorObject<imported.Value<T>>): Shrinks<T> {
+  const { stream } = imported as { readonly stream?: (values: unknown) => Shrinks<T> };
+  return stream?.(values) ?? values;
 }
 
 /** What an arbitrary generates a value from. */

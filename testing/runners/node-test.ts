@@ -1,5 +1,4 @@
 /** Finds the running test of node:test, and makes its `t.waitFor` wait in virtual time. */
-import { executionAsyncResource } from "node:async_hooks";
 import { wrapIfPresent } from "../runtime/patch.ts";
 import { realProcess } from "../platform/platform.ts";
 import { attempt } from "./attempts.ts";
@@ -17,18 +16,12 @@ interface WaitOptions {
 
 const patched = new WeakSet<object>();
 
-/**
- * The `t` of the running test. Where Node has no `getTestContext`, it is found only until the test's first `await`.
- * Undefined under another runner.
- */
+/** The `t` of the running test. Undefined under another runner. */
 export function nodeTestContext(): TestContext | undefined {
   // Loading node:test takes time, and is of no use unless the test file has done it.
   const loaded = Reflect.get(realProcess, "moduleLoadList") as readonly string[] | undefined;
   if (loaded?.includes("NativeModule test") === false) return undefined;
-  const { getTestContext } = realProcess.getBuiltinModule("node:test") as { getTestContext?: () => TestContext };
-  if (getTestContext !== undefined) return getTestContext();
-  const resource = executionAsyncResource() as { getRunArgs?(): { readonly ctx?: TestContext } };
-  return resource.constructor?.name === "Test" ? resource.getRunArgs?.().ctx : undefined;
+  return realProcess.getBuiltinModule("node:test").getTestContext();
 }
 
 /** Idempotent. Node's `t.waitFor` keeps the real timers. */

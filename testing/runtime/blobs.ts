@@ -5,8 +5,10 @@ import { ReadableStream, TextDecoderStream } from "node:stream/web";
 import { wrap, wrapIfPresent } from "./patch.ts";
 import type { ProcessActor } from "./process-actor.ts";
 
+type Bytes = ReadableStream<Uint8Array<ArrayBuffer>>;
+
 export function installBlobs(): void {
-  wrap(Blob.prototype, "stream", (process, real) => holdingTime(process, real() as ReadableStream<Uint8Array>));
+  wrap(Blob.prototype, "stream", (process, real) => holdingTime(process, real() as Bytes));
   wrapIfPresent<Blob>(Blob.prototype, "textStream", (_process, _real, _args, blob) =>
     blob.stream().pipeThrough(new TextDecoderStream()),
   );
@@ -19,7 +21,7 @@ export function installBlobs(): void {
 }
 
 /** Virtual time waits for each read of `source`. */
-function holdingTime(process: ProcessActor, source: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
+function holdingTime(process: ProcessActor, source: Bytes): Bytes {
   const reader = source.getReader();
   return new ReadableStream({
     type: "bytes",

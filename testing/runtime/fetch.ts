@@ -58,9 +58,8 @@ function isMocked(): boolean {
 
 /** What the process has passed to `setGlobalDispatcher`. undici itself sets the first one, while it loads. */
 function chosenDispatcher({ dispatchers }: ProcessActor): unknown {
-  // As in Node, fetch ignores a dispatcher of another major interface.
-  const version = Number.parseInt(process.versions["undici"] ?? "") >= 8 ? 1 : 0;
-  return dispatchers.get(DISPATCHERS[version]!)?.slice(1).at(-1);
+  // As in Node, fetch ignores a dispatcher of the first major interface.
+  return dispatchers.get(DISPATCHERS[1]!)?.slice(1).at(-1);
 }
 
 /** The `globalThis` of a copy of undici that a process has loaded. Each process has its own global dispatcher. */

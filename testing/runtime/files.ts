@@ -22,6 +22,8 @@ const PROBES = words("exists access stat lstat");
 const CHANGES = words("write writev truncate ftruncate fsync fdatasync sync datasync rm rmdir unlink");
 /** Calls that write the file in their second argument. */
 const COPIES = words("copyFile cp rename link symlink");
+/** Calls that return a descriptor or a handle. */
+export const OPENS: ReadonlySet<string> = words("open mkstemp");
 /** Module loaders and test runners use files in the async context of the process, but only the first time. */
 const TOOLS =
   /^node:internal\/(modules|deps)|node_modules.(@?(vite|vitest|jest|babel|swc)|tsx|esbuild|ts-node|jest-\w+)[/\\]/;
@@ -100,16 +102,18 @@ export class Files {
     this.#running++;
     if (name === "close") this.#open.delete(args[0] as number);
     // Closing a handle ends its streams, whose listeners must not run outside the process.
-    const closeHandle =
-      name === "open" ? bound((handle: FileHandle) => void handle.close().catch(() => {})) : undefined;
+    const closeHandle = OPENS.has(name)
+      ? bound((handle: FileHandle) => void handle.close().catch(() => {}))
+      : undefined;
     return (result) => {
       this.#running--;
       if (closeHandle !== undefined && result !== undefined) {
-        const file = this.#fileOf(args[0]) ?? "";
+        const [target, opened] = openedBy(name, args, result);
+        const file = this.#fileOf(target) ?? "";
         const use = useOf(name, args);
         const entry = { file, isForWriting: use === "append" || use === "replace", run: this.#process.runId };
-        if (typeof result === "number") this.#open.set(result, { file, close: closerOf(result, entry) });
-        else this.#open.set(result as FileHandle, { file, close: () => closeHandle(result as FileHandle) });
+        const close = typeof opened === "number" ? closerOf(opened, entry) : () => closeHandle(opened);
+        this.#open.set(opened, { file, close });
       }
       if (this.#hasEnded) this.close();
     };
@@ -130,12 +134,23 @@ export class Files {
   }
 }
 
+/** For a call in `OPENS`. */
+export function openedBy(
+  name: string,
+  args: readonly unknown[],
+  result: unknown,
+): [file: unknown, opened: number | FileHandle] {
+  if (name === "open") return [args[0], result as number | FileHandle];
+  const { path: file, fd, handle } = result as { path: unknown; fd?: number; handle?: FileHandle };
+  return [file, fd ?? handle!];
+}
+
 function useOf(name: string, [, second, third]: readonly unknown[]): FileUse | undefined {
   if (READS.has(name)) return "read";
   if (PROBES.has(name)) return "probe";
   if (COPIES.has(name)) return "replace";
   if (CHANGES.has(name)) return "change";
-  if (name === "mkdir" || name === "mkdtemp") return "mkdir";
+  if (name === "mkdir" || name === "mkdtemp" || name === "mkstemp") return "mkdir";
   if (name === "appendFile") return "append";
   if (name === "writeFile") return useOfFlags(Object(third).flag ?? "w");
   return name === "open" ? useOfFlags(typeof second === "function" ? "r" : (second ?? "r")) : undefined;

@@ -5,6 +5,7 @@
 import crypto from "node:crypto";
 import fs from "node:fs";
 import zlib from "node:zlib";
+import { openedBy, OPENS } from "./files.ts";
 import type { Callback } from "./patch.ts";
 import { optionalBuiltin, wrap, wrapIfPresent } from "./patch.ts";
 import { callers } from "../platform/platform.ts";
@@ -150,8 +151,9 @@ function wrapFilePromise(owner: object, name: string): void {
     // The call of a dead process never starts.
     if (isOwn) files.mayCall(name, owner === fs.promises ? args : [owner, ...args], false);
     const result = await inOrder(process, name, () => real(...args));
-    if (name !== "open") return result;
-    for (const method of FILE_HANDLE.split(" ")) wrapFilePromise(result as object, method);
+    if (!OPENS.has(name)) return result;
+    const [, handle] = openedBy(name, args, result);
+    for (const method of FILE_HANDLE.split(" ")) wrapFilePromise(handle as object, method);
     if (isOwn) files.started(name, args)(result);
     return result;
   });

@@ -24,16 +24,12 @@ export function catchUncaught(): () => void {
 function listenFirst(event: string): () => void {
   const node: EventEmitter = realProcess;
   const others = node.listeners(event) as Listener[];
-  let reported: unknown;
   const listener: Listener = (error, ...rest) => {
     const actor = running();
     if (actor !== undefined) {
-      reported = error;
       leaveSimulation();
       return actor.threw(error, event, rest[0]);
     }
-    // Some builds of Node 22 and 24 emit it twice in worker threads, where vitest may run tests.
-    if (error !== undefined && error === reported) return;
     // Node's default without a listener.
     if (others.length === 0) throw error;
     for (const other of others) other(error, ...rest);

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { escapeLine } from "../../core/base/printable.ts";
 import { Prng } from "../../core/base/prng.ts";
 import { requireKnownOptions } from "../../core/base/options.ts";
+import type { Shrinks } from "../for-all/library.ts";
 import { streamOf } from "../for-all/library.ts";
 import { drawSimulation } from "./draw.ts";
 import { simplified, withFewerFaults } from "./shrink.ts";
@@ -64,7 +65,7 @@ class SimulationArbitrary extends fc.Arbitrary<Simulation> {
   override canShrinkWithoutContext(_value: unknown): _value is Simulation {
     return false;
   }
-  override shrink(_value: Simulation, context: unknown): fc.Stream<fc.Value<Simulation>> {
+  override shrink(_value: Simulation, context: unknown): Shrinks<Simulation> {
     return streamOf(context === undefined ? [].values() : this.#candidates(context as Shrinking));
   }
 

@@ -33,7 +33,7 @@ export class Callees {
       this.#all.set(fn, callee);
       for (const [node, value] of callee.values) {
         if (typeof value !== "function" || isExpect(value) || isAssert(value) || receivers.has(value)) continue;
-        if (receivers.size < FUNCTIONS_MAX) receivers.set(value, "object" in node && callee.values.get(node.object));
+        if (receivers.size < FUNCTIONS_MAX) receivers.set(value, "object" in node && callee.values.get(node.object!));
       }
     }
   }
@@ -79,7 +79,7 @@ export class Callees {
       if (node.type === "SequenceExpression") return values.get(node.expressions.at(-1)!);
       const name = nameOf(node);
       if (name === undefined || keys.has(node)) return undefined;
-      if ("object" in node) return this.#memberOf(values.get(node.object), name);
+      if ("object" in node) return this.#memberOf(values.get(node.object!), name);
       const scope = locals.has(name) ? undefined : closure.scopes.find((one) => Object.hasOwn(one, name));
       return scope && Reflect.get(scope, name);
     };

@@ -1,6 +1,6 @@
 /** Finds the imports and exports of a module. A lexer does that, because a full parse would triple the time of a first load. */
 import { compileFunction } from "node:vm";
-import type * as Lexer from "es-module-lexer";
+import type * as Lexer from "es-module-lexer/minimal";
 import { RealModule } from "../platform/platform.ts";
 
 export interface Import {
@@ -23,9 +23,7 @@ const TOKEN = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[^\s,{}]+|[{,]/g;
 const load = RealModule.createRequire(import.meta.url);
 
 function lex(file: string, code: string): ReturnType<typeof Lexer.parse> {
-  const lexer = load("es-module-lexer") as typeof Lexer;
-  lexer.initSync();
-  return lexer.parse(code, file);
+  return (load("es-module-lexer/minimal") as typeof Lexer).parse(code, file);
 }
 
 export function hasDynamicImport(file: string, source: string): boolean {
@@ -40,8 +38,8 @@ export function unlink(file: string, code: string, object: string): Unlinked {
   const remove = (start: number, end: number): void =>
     void edits.push({ start, end, text: "\n".repeat(code.slice(start, end).split("\n").length - 1) });
   for (const { ss, se } of statements) remove(ss, se);
-  const last = exported.at(-1);
-  if (last?.ln !== undefined) remove(last.ss, code.indexOf("}", last.e) + 1);
+  const local = exported.filter(({ ln }) => ln !== undefined);
+  if (local.length > 0) remove(code.lastIndexOf("export {", local[0]!.ls), code.indexOf("}", local.at(-1)!.e) + 1);
   edits.sort((a, b) => a.start - b.start);
   const parts = edits.map(({ start, text }, i) => code.slice(edits[i - 1]?.end ?? 0, start) + text);
   return {

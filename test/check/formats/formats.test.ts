@@ -1,5 +1,5 @@
 /** History files: parsing, error positions, and round trips. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { History, Operation } from "../../../check/index.ts";
 import { findOrder, FormatError, readHistory, writeEdn, writeJson } from "../../../check/index.ts";
@@ -202,16 +202,16 @@ function historiesOf(calls: fc.Arbitrary<{ input: unknown; output?: unknown }>):
   }));
 }
 
-test("a history survives a round trip through JSON", () => {
-  fc.assert(
+test("a history survives a round trip through JSON", async () => {
+  await fc.assert(
     fc.property(fc.oneof(historiesOf(call), historiesOf(nodeCall)), (history) => {
       expect(readHistory(writeJson(history)).operations).toEqual(history.operations);
     }),
   );
 });
 
-test("a history keeps its operations and its verdict in a round trip through EDN", () => {
-  fc.assert(
+test("a history keeps its operations and its verdict in a round trip through EDN", async () => {
+  await fc.assert(
     fc.property(fc.oneof(historiesOf(call), historiesOf(nodeCall)), (history) => {
       const read = readHistory(writeEdn(history)).operations;
       expect(read.map(({ input, output }) => ({ input, output }))).toEqual(

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { findOrder, verifyOrder, withInitial, zookeeper } from "../../../check/index.ts";
 import { MODELS } from "../../../check/models/table.ts";
@@ -40,7 +40,7 @@ test.each([
   expect(() => withInitial(MODELS[name].model, initial)).toThrow(message);
 });
 
-test("a tree with initial nodes gets the same verdict in parts as when it is checked whole", () => {
+test("a tree with initial nodes gets the same verdict in parts as when it is checked whole", async () => {
   const model = withInitial(zookeeper, { "/a/b": "", "/c/e": { session: "s" } });
   const path = fc.constantFrom("/a", "/a/b", "/a/b/x", "/c", "/c/e", "/c/e/x");
   const call = fc.oneof(
@@ -59,7 +59,7 @@ test("a tree with initial nodes gets the same verdict in parts as when it is che
     });
     expect(findOrder(inTurn(calls), model).kind).toBe(wrong < inputs.length ? "violation" : "linearizable");
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 const set = (version, expected = -1) => [{ f: "setData", path: "/a", version: expected }, { version }];
@@ -87,7 +87,7 @@ test("a read of the last version before -1 may share its order with the write th
   for (const check of [findOrder, verifyOrder]) expect(check(history, model).kind).toBe("linearizable");
 });
 
-test("overlapping and unanswered calls around version -1 check, whether or not the leader skips it", () => {
+test("overlapping and unanswered calls around version -1 check, whether or not the leader skips it", async () => {
   const model = withInitial(zookeeper, { "/a": { version: -3 } });
   const call = fc.record({
     kind: fc.constantFrom("read", "write", "conditional"),
@@ -105,7 +105,7 @@ test("overlapping and unanswered calls around version -1 check, whether or not t
     fc.pre(calls.some(({ reply }) => reply !== "lost"));
     expect(findOrder({ operations }, model).kind).toBe("linearizable");
   });
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
 test("a full counter repeats its last number", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { findOrder as findWithCopies } from "../../../check/find-order.ts";
 import { findOrder, map, multiRegister, queue, withInitial } from "../../../check/index.ts";
@@ -61,11 +61,11 @@ test.each([
   ["map", map, times(40, () => append("")), fc.oneof(text.map(append), value.map(put), text.map(get))],
   ["queue", queue, [...times(40, enqueue), ...times(40, dequeue)], fc.oneof(value.map(enqueue), result.map(dequeue))],
   ["multi-register", multiRegister, times(40, (i) => txn(["w", i, 1])), access.map((one) => txn(one))],
-])("%s: shared and copied states give the same verdicts", (_, model, prefix, call) => {
+])("%s: shared and copied states give the same verdicts", async (_, model, prefix, call) => {
   expect(forLargeStates(model, historyOf(prefix).operations)).not.toBe(model);
   const timed = fc.tuple(call, fc.constantFrom(1, 5, 11, Infinity)).map(([one, lasts]) => ({ ...one, lasts }));
   const kinds = new Set();
-  for (const calls of fc.sample(fc.array(timed, { minLength: 3 }), { seed: 1, numRuns: 200 })) {
+  for (const calls of await fc.sample(fc.array(timed, { minLength: 3 }), { seed: 1, numRuns: 200 })) {
     const history = historyOf([...prefix, ...calls]);
     const { kind } = findWithCopies(history, model);
     expect(findOrder(history, model).kind).toBe(kind);

@@ -1,5 +1,5 @@
 /** The mutex and multi-register models, and the validation of operations from files. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MutexInput, Operation } from "../../../check/index.ts";
 import { findInvalidOperation, guessModel, MODELS } from "../../../check/models/table.ts";
@@ -32,7 +32,7 @@ test("mutex model: there is one holder at a time, and an unanswered release may 
   expect(check(json({ f: "acquire" }, false))).toBe("mutex: violation");
 });
 
-test("mutex model: the linearizability search agrees with brute force, although operations block", () => {
+test("mutex model: the linearizability search agrees with brute force, although operations block", async () => {
   type Call = Operation<MutexInput>;
   const hasOrder = (left: readonly Call[], held: boolean): boolean =>
     left.every(({ returned }) => returned === Infinity) ||
@@ -52,7 +52,7 @@ test("mutex model: the linearizability search agrees with brute force, although 
     const { kind } = findOrder({ operations, pipelined: true }, mutex);
     expect(kind).toBe(hasOrder(operations, false) ? "linearizable" : "violation");
   });
-  fc.assert(agrees, { seed: 1, numRuns: 5000 });
+  await fc.assert(agrees, { seed: 1, numRuns: 5000 });
 });
 
 test("multi-register model: a txn is atomic, also in a history where every txn has two parts", () => {

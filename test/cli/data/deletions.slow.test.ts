@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Deletions } from "../../../cli/data/deletions.ts";
 import { formatSession } from "../../../core/base/ids.ts";
@@ -11,10 +11,10 @@ import { fullTest } from "../../support/size.ts";
 
 const subtree = (root, children) => [...Array.from({ length: children }, (_, i) => `${root}/${i}`), root];
 
-test("history: a removed subtree comes first, however many consumers delete more", () => {
+test("history: a removed subtree comes first, however many consumers delete more", async () => {
   const consumer = fc.record({ queue: fc.nat(9), jobs: fc.integer({ min: 5, max: 60 }), parts: fc.nat(3) });
   const root = fc.constantFrom("/app", "/app/queue0", "/app/a/very/deep/setting");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(consumer, { maxLength: 30 }), root, fc.nat(20), fc.nat(30), (consumers, top, children, at) => {
       const sessions = consumers.map(({ queue, jobs, parts }, n) =>
         Array.from({ length: jobs }, (_, job) => subtree(`/app/queue${queue}/${n}-${job}`, parts)).flat(),

@@ -1,5 +1,5 @@
 /** Generated applications lose their subtree or its ACLs, and get them back by the commands that the tool prints. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../../../net/index.ts";
 import { sized } from "../../support/size.ts";
@@ -67,7 +67,7 @@ const application = fc.record({
 });
 const drill = fc.tuple(fc.array(application, { minLength: 8, maxLength: 12 }), fc.array(fc.nat(25), { maxLength: 3 }));
 
-test.each(fc.sample(drill, { seed: 1, numRuns: sized(1, 25) }))(
+test.each(await fc.sample(drill, { seed: 1, numRuns: sized(1, 25) }))(
   "after an undo no job is lost or doubled, every ACL and value is right, and no number is given out again (%#)",
   async (plans, interruptions) => {
     const { zk, shell, run, hosts, directory, text: valueOf } = await setUp();
@@ -127,9 +127,10 @@ test.each(fc.sample(drill, { seed: 1, numRuns: sized(1, 25) }))(
 );
 
 const unlessDenied = (error) => expect(error.code).toBe("NOAUTH");
-const walks = fc
-  .sample(drill, { seed: 2, numRuns: sized(1, 24) })
-  .map((one, i) => [i % 2 ? "opens" : "closes", ...one]);
+const walks = (await fc.sample(drill, { seed: 2, numRuns: sized(1, 24) })).map((one, i) => [
+  i % 2 ? "opens" : "closes",
+  ...one,
+]);
 
 test.each(walks)(
   "after the undo of a setAcl -R that %s the tree, every ACL and value is right, and no job is lost or doubled (%#)",

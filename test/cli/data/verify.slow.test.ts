@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { verdictOn } from "../../../cli/data/inspect.ts";
 import { hex } from "../../../cli/data/records.ts";
@@ -150,7 +150,7 @@ function treeServed(files: Files, { server, dataLogDir, forceSync }: ServeConfig
   return tree !== undefined && tree.lastProcessedZxid >= 0 ? tree : undefined;
 }
 
-test("data verify: predicts what a start serves, and reports every acknowledged write that it would drop", () => {
+test("data verify: predicts what a start serves, and reports every acknowledged write that it would drop", async () => {
   const root = fs.mkdtempSync(path.join(tmpdir(), "vivarium-verify-"));
   onTestFinished(() => fs.rmSync(root, { recursive: true }));
   const seen = { refused: 0, dropped: 0, discarded: 0 };
@@ -186,6 +186,6 @@ test("data verify: predicts what a start serves, and reports every acknowledged 
       expect(ok, "a crash of a server with syncs is no damage").toBe(true);
     }
   });
-  fc.assert(property, { seed: 75, numRuns: sized(300, 1500) });
+  await fc.assert(property, { seed: 75, numRuns: sized(300, 1500) });
   for (const [outcome, count] of Object.entries(seen)) expect(count, outcome).toBeGreaterThan(0);
 });

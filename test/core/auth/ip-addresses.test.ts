@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import { hostAddress, inRange, isLoopback, parseIp, parseIpRange } from "../../../core/auth/ip-addresses.ts";
@@ -53,11 +53,11 @@ test("a CIDR prefix length must lie between 0 and the length of the address", ()
   }
 });
 
-test("an address is in a CIDR range if the prefix bits are equal", () => {
+test("an address is in a CIDR range if the prefix bits are equal", async () => {
   const address = fc.uint8Array({ minLength: 4, maxLength: 4 });
   const textOf = (one: Uint8Array): string => one.join(".");
   const binary = (one: Uint8Array): string => Array.from(one, (byte) => byte.toString(2).padStart(8, "0")).join("");
-  fc.assert(
+  await fc.assert(
     fc.property(address, address, fc.nat(32), fc.nat(32), (a, noise, shared, bits) => {
       const b = Uint8Array.from(a);
       for (let bit = shared; bit < 32; bit++) b[bit >> 3]! ^= noise[bit >> 3]! & (0x80 >> (bit & 7));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Buckets } from "../../../core/base/buckets.ts";
 
@@ -43,14 +43,14 @@ test("expiry buckets: entries() lists each bucket with its keys, earliest deadli
   expect(buckets.bucketCount).toBe(2);
 });
 
-test("expiry buckets behave like a map from keys to rounded deadlines", () => {
+test("expiry buckets behave like a map from keys to rounded deadlines", async () => {
   const key = fc.nat(6);
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ kind: fc.constant("touch" as const), key, at: fc.nat(100) }) },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant("remove" as const), key, at: fc.constant(0) }) },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant("expire" as const), key, at: fc.nat(100) }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 20 }), fc.array(step, { maxLength: 60 }), (interval, steps) => {
       const buckets = new Buckets<number>(interval);
       const model = new Map<number, number>();

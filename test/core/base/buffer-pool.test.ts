@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BufferPool, SPARE_BYTES_MAX, TRIM_PERIOD } from "../../../core/base/buffer-pool.ts";
 
 const MIB = 1024 * 1024;
 
-test("a copy is unchanged until the end of the event that releases it, however often it is released", () => {
+test("a copy is unchanged until the end of the event that releases it, however often it is released", async () => {
   const step = fc.tuple(fc.constantFrom("keep", "release", "write", "end"), fc.nat(6));
   const isIntact = fc.property(fc.array(step, { size: "medium" }), (steps) => {
     const pool = new BufferPool(30);
@@ -25,7 +25,7 @@ test("a copy is unchanged until the end of the event that releases it, however o
     }
     return true;
   });
-  fc.assert(isIntact);
+  await fc.assert(isIntact);
 });
 
 test("a released buffer is reused for a similar length, but a view or another pool's copy is not released", () => {
@@ -40,12 +40,12 @@ test("a released buffer is reused for a similar length, but a view or another po
   expect(pool.keep(new Uint8Array(201_000)).buffer === copy.buffer).toBe(true);
 });
 
-test("a buffer wastes at most an eighth", () => {
+test("a buffer wastes at most an eighth", async () => {
   const fits = (wanted) => {
     const { length } = new BufferPool().take(wanted);
     return length >= wanted && length <= wanted * 1.125;
   };
-  fc.assert(fc.property(fc.nat(2 * MIB), fits));
+  await fc.assert(fc.property(fc.nat(2 * MIB), fits));
 });
 
 test("the spares of a burst are bounded, and only those in use outlast two periods", () => {

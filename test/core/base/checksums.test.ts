@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { adler32, crc32 } from "../../../core/base/checksums.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
@@ -26,8 +26,8 @@ function naiveCrc32(bytes: Uint8Array, state = 0): number {
 
 const bytes = fc.oneof(fc.uint8Array({ maxLength: 200 }), fc.uint8Array({ maxLength: 3000, size: "max" }));
 
-test("adler32 and crc32 match naive implementations for any bytes, offset and length", () => {
-  fc.assert(
+test("adler32 and crc32 match naive implementations for any bytes, offset and length", async () => {
+  await fc.assert(
     fc.property(bytes, fc.nat(), fc.nat(), (bytes, x, y) => {
       const start = x % (bytes.length + 1);
       const end = start + (y % (bytes.length - start + 1));
@@ -39,8 +39,8 @@ test("adler32 and crc32 match naive implementations for any bytes, offset and le
   );
 });
 
-test("a checksum can be continued from that of the preceding bytes", () => {
-  fc.assert(
+test("a checksum can be continued from that of the preceding bytes", async () => {
+  await fc.assert(
     fc.property(bytes, bytes, (first, second) => {
       const whole = new Uint8Array([...first, ...second]);
       expect(adler32(second, 0, second.length, adler32(first))).toBe(adler32(whole));

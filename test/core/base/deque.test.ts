@@ -1,15 +1,15 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Deque } from "../../../core/base/deque.ts";
 
-test("a deque behaves like an array through any pushes, shifts and clears", () => {
+test("a deque behaves like an array through any pushes, shifts and clears", async () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.constant("push" as const) },
     { weight: 5, arbitrary: fc.constant("shift" as const) },
     { weight: 1, arbitrary: fc.constant("burst" as const) },
     { weight: 1, arbitrary: fc.constant("clear" as const) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const deque = new Deque<number>();
       let model: number[] = [];

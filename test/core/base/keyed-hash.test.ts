@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { hashBytes, hashPrefixes } from "../../../core/base/keyed-hash.ts";
 import { KeyedMap } from "../../../core/base/keyed-map.ts";
@@ -42,9 +42,9 @@ test("keyed hash: the model gives the first published vectors of HalfSipHash-2-4
   expect(hashes).toEqual([0x5b9f35a9, 0xb85a4727, 0x03a662fa]);
 });
 
-test("keyed hash: is the model's HalfSipHash-1-3, for one input and for its prefixes", () => {
+test("keyed hash: is the model's HalfSipHash-1-3, for one input and for its prefixes", async () => {
   const keys = fc.uint8Array({ minLength: 8, maxLength: 8 }).map((bytes) => Buffer.from(bytes));
-  fc.assert(
+  await fc.assert(
     fc.property(keys, fc.uint8Array({ maxLength: 300, size: "max" }), fc.array(fc.nat(300)), (bytes, input, cuts) => {
       const key = { low: bytes.readInt32LE(0), high: bytes.readInt32LE(4) };
       const lengths = cuts.map((cut) => Math.min(cut, input.length)).sort((a, b) => a - b);
@@ -56,11 +56,11 @@ test("keyed hash: is the model's HalfSipHash-1-3, for one input and for its pref
   );
 });
 
-test("KeyedMap: has the entries and the order of a Map after any changes", () => {
+test("KeyedMap: has the entries and the order of a Map after any changes", async () => {
   const long = "x".repeat(5000);
   const keys = fc.nat(11).chain((i) => fc.constantFrom(i, BigInt(i), -BigInt(i) << 40n, `${i}`, `/${i}`, long + i));
   const steps = fc.array(fc.tuple(fc.nat(99), keys), { maxLength: 300, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (changes) => {
       const [map, model] = [new KeyedMap<string | number | bigint, number>(), new Map<unknown, number>()];
       for (const [at, [choice, key]] of changes.entries()) {

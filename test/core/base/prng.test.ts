@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 
@@ -60,8 +60,8 @@ test("PRNG: draws are unsigned 32-bit integers spread over the whole range", () 
   for (const count of counts) expect(Math.abs(count - 1000)).toBeLessThan(150);
 });
 
-test("PRNG: below() stays in range and produces every value", () => {
-  fc.assert(
+test("PRNG: below() stays in range and produces every value", async () => {
+  await fc.assert(
     fc.property(fc.maxSafeInteger(), fc.integer({ min: 1, max: 40 }), (seed, n) => {
       const prng = new Prng(seed);
       const seen = new Set<number>();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TimerTable } from "../../../core/base/timers.ts";
 
@@ -42,14 +42,14 @@ test("expired timers are returned most overdue first, and ties in the order of t
   expect(order).toEqual(["first", "late", "second"]);
 });
 
-test("the timer table behaves like a map that is searched for its earliest deadline", () => {
+test("the timer table behaves like a map that is searched for its earliest deadline", async () => {
   const name = fc.constantFrom("a" as const, "b" as const, "c" as const, "d" as const);
   const step = fc.oneof(
     fc.record({ kind: fc.constant("arm" as const), name, at: fc.nat(20) }),
     fc.record({ kind: fc.constant("disarm" as const), name, at: fc.constant(0) }),
     fc.record({ kind: fc.constant("take" as const), name, at: fc.nat(20) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const timers = new TimerTable<"a" | "b" | "c" | "d">();
       const model = new Map<string, number>();

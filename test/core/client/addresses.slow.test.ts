@@ -1,6 +1,7 @@
 /** The order of a client's attempts, whatever DNS answers. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { check } from "../../support/run-details.ts";
 import { Prng } from "../../../core/base/prng.ts";
 import { HostList } from "../../../core/client/host-list.ts";
 
@@ -68,12 +69,12 @@ describe("a client tries every other address before it returns to one that has f
       }
     });
 
-  test("of a name whose answers come in any order, grow, shrink, repeat addresses or fail", () => {
-    fc.assert(ofOneName(clientOf), { numRuns: 500 });
+  test("of a name whose answers come in any order, grow, shrink, repeat addresses or fail", async () => {
+    await fc.assert(ofOneName(clientOf), { numRuns: 500 });
   });
 
-  test("which a rotation by position does not", () => {
-    expect(fc.check(ofOneName(byPosition), { endOnFailure: true }).failed).toBe(true);
+  test("which a rotation by position does not", async () => {
+    expect((await check(ofOneName(byPosition), { endOnFailure: true })).failed).toBe(true);
   });
 
   // A host without addresses is one whose look-up fails.
@@ -81,7 +82,7 @@ describe("a client tries every other address before it returns to one that has f
     minLength: 1,
     maxLength: 5,
   });
-  test.each(["a list of names", "the targets of an SRV record"])("of %s", (kind) => {
+  test.each(["a list of names", "the targets of an SRV record"])("of %s", async (kind) => {
     const property = fc.property(fc.nat(), hosts, (seed, given) => {
       const prng = new Prng(seed).fork("resolver");
       const targets = given.map((one, i) => ({ ...one, key: `zk${i}:2181` }));
@@ -104,7 +105,7 @@ describe("a client tries every other address before it returns to one that has f
       }
       expect(seen).toEqual(new Set(all));
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 });
 
@@ -120,16 +121,16 @@ function sharesOf(answer, choose = (attempt) => attempt()) {
 }
 const near = (entries) => Object.fromEntries(entries.map(([key, share]) => [key, expect.closeTo(share, 1)]));
 
-test("clients spread evenly over an answer, in any order and with any repetitions, also after a failure", () => {
+test("clients spread evenly over an answer, in any order and with any repetitions, also after a failure", async () => {
   const property = fc.property(fc.array(fc.nat(5).map(ip), { minLength: 1 }), (answer) => {
     const even = near(answer.map((one) => [one, 1 / new Set(answer).size]));
     expect(sharesOf(answer)).toEqual(even);
     expect(sharesOf(answer, (attempt) => (attempt(), attempt()))).toEqual(even);
   });
-  fc.assert(property, { numRuns: 10, seed: 1 });
+  await fc.assert(property, { numRuns: 10, seed: 1 });
 });
 
-test("clients spread over the SRV targets of the lowest priority, in proportion to their weights", () => {
+test("clients spread over the SRV targets of the lowest priority, in proportion to their weights", async () => {
   const records = fc.array(fc.record({ priority: fc.nat(1), weight: fc.integer({ min: 1, max: 9 }) }), {
     minLength: 1,
   });
@@ -139,7 +140,7 @@ test("clients spread over the SRV targets of the lowest priority, in proportion 
     const sum = best.reduce((total, { weight }) => total + weight, 0);
     expect(sharesOf(targets)).toEqual(near(best.map(({ key, weight }) => [key, weight / sum])));
   });
-  fc.assert(property, { numRuns: 10, seed: 1 });
+  await fc.assert(property, { numRuns: 10, seed: 1 });
   const weighted = (...weights) => sharesOf(weights.map((weight, i) => ({ key: `zk${i}`, weight })));
   expect([weighted(0, 0).zk0, weighted(0, 1).zk1]).toEqual([expect.closeTo(0.5, 1), expect.closeTo(1, 2)]);
 });

@@ -1,5 +1,5 @@
 /** A client of a hung leader meets the election, in which the other servers refuse it. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ClientBench } from "../../support/client-bench.ts";
 
@@ -36,7 +36,7 @@ const LISTS = [
   ["an SRV record", ["_zk:0", "_zk:0", "_zk:0"]],
 ];
 
-test.each(LISTS)("a client of %s keeps its session if the election begins within its timeout", (_, servers) => {
+test.each(LISTS)("a client of %s keeps its session if the election begins within its timeout", async (_, servers) => {
   const timeouts = fc.integer({ min: 6000, max: 30_000 });
   const property = fc.property(fc.nat(), timeouts, fc.nat(2000), fc.nat(400), (seed, timeOut, margin, election) => {
     const respond = ({ isFirst, time }) => {
@@ -45,7 +45,7 @@ test.each(LISTS)("a client of %s keeps its session if the election begins within
     };
     expect(failOver(servers, timeOut, seed, respond)).toBe("connected");
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test.each(LISTS)("a client of %s gets back to a slow server while the others refuse it", (_, servers) => {

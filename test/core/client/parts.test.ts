@@ -1,5 +1,5 @@
 /** The client's small parts, each by itself. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import { Prng } from "../../../core/base/prng.ts";
@@ -80,9 +80,9 @@ test("the client tries a preferred server next, and its round-robin continues fr
   expect(hosts.next()).toBe(round[1]);
 });
 
-test("frames are reassembled wherever the stream is split", () => {
+test("frames are reassembled wherever the stream is split", async () => {
   const frames = fc.array(fc.uint8Array({ maxLength: 12 }), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(frames, fc.array(fc.nat(60), { maxLength: 12 }), (payloads, cuts) => {
       const stream = joined(...payloads.flatMap((payload) => [Uint8Array.of(0, 0, 0, payload.length), payload]));
       const reader = new FrameReader(100);

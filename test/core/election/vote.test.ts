@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
@@ -30,14 +30,14 @@ test("ZOOKEEPER-498: a vote for a server of weight 0 never wins", () => {
   expect(isBetter(weighted, vote(2), vote(1))).toBe(true);
 });
 
-test("the order of votes is total and transitive", () => {
+test("the order of votes is total and transitive", async () => {
   const some = fc.record({
     leader: fc.integer({ min: 1, max: 3 }),
     zxid: fc.integer({ min: -1, max: 3 }).map((zxid) => zxid as Zxid),
     round: fc.constant(1),
     peerEpoch: fc.integer({ min: 0, max: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(some, some, some, (a, b, c) => {
       const same = a.leader === b.leader && a.zxid === b.zxid && a.peerEpoch === b.peerEpoch;
       expect(Number(isBetter(view, a, b)) + Number(isBetter(view, b, a))).toBe(same ? 0 : 1);

@@ -1,5 +1,5 @@
 /** Connections share the buffers of large frames. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FrameBuffer } from "../../../core/jute/frames.ts";
 
@@ -18,7 +18,7 @@ function feed(frames, chunk) {
   return whole;
 }
 
-test("interleaved connections each get their own frames, however these are split", () => {
+test("interleaved connections each get their own frames, however these are split", async () => {
   const connection = fc.tuple(fc.array(fc.nat(150_000), { maxLength: 4 }), fc.integer({ min: 3000, max: 100_000 }));
   const intact = fc.property(fc.array(connection, { maxLength: 5 }), (drawn) => {
     const links = drawn.map(([lengths, step], i) => {
@@ -30,7 +30,7 @@ test("interleaved connections each get their own frames, however these are split
         got.push(...feed(frames, sent.subarray(nth * step, (nth + 1) * step)));
     return links.every(({ sent, got }) => sent.equals(Buffer.concat(got)));
   });
-  fc.assert(intact, { numRuns: 50 });
+  await fc.assert(intact, { numRuns: 50 });
 });
 
 test("a large buffer is reused, but not for a connection that has sent little", () => {

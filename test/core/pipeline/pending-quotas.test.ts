@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { Deque } from "../../../core/base/deque.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
@@ -189,7 +189,7 @@ const step = fc.record({
   applies: fc.constantFrom(0, 0, 0, 1, 4),
 });
 
-test("the predicted quotas are those of a tree that has applied every txn", () => {
+test("the predicted quotas are those of a tree that has applied every txn", async () => {
   const property = fc.property(fc.array(step, { minLength: 60, maxLength: 100 }), (steps) => {
     const servers = [0, 1].map(() => limitedTo("countHardLimit=5;byteHardLimit=20"));
     const [pipelined, serial] = servers;
@@ -204,5 +204,5 @@ test("the predicted quotas are those of a tree that has applied every txn", () =
       expect(view(pipelined.prepare.pending.quotas)).toEqual(view(serial.state.tree));
     }
   });
-  fc.assert(property, { numRuns: sized(25, 1000) });
+  await fc.assert(property, { numRuns: sized(25, 1000) });
 });

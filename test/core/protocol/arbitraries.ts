@@ -1,5 +1,5 @@
 /** Every record of the protocol, at random, and what is checked of each codec. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Arbitrary } from "fast-check";
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
@@ -62,8 +62,8 @@ export function hex(spaced: string): Uint8Array {
  * What holds for every codec: a record comes back as it went, whatever stands around it; cut short anywhere the reader
  * says failed; and no bytes whatever make it throw.
  */
-export function checkCodec<T>({ value, write, read, mayEndAt }: Codec<T>, numRuns = 100): void {
-  fc.assert(
+export async function checkCodec<T>({ value, write, read, mayEndAt }: Codec<T>, numRuns = 100): Promise<void> {
+  await fc.assert(
     fc.property(value, (original) => {
       const bytes = encode(write, original);
       const around = new Uint8Array([0xaa, ...bytes]);
@@ -80,7 +80,7 @@ export function checkCodec<T>({ value, write, read, mayEndAt }: Codec<T>, numRun
     }),
     { seed: 1, numRuns },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(value, fc.uint8Array({ maxLength: 60 }), fc.nat(), (original, noise, where) => {
       read(new Reader(noise));
       // Noise in the middle of a real record gets further than noise alone.
@@ -99,7 +99,7 @@ export function testCodec<T>(
   read: Codec<T>["read"],
   write: Codec<T>["write"],
 ): void {
-  test(`${read.name.replace("read", "")} round-trips`, () => {
-    checkCodec({ value: fc.record(fields) as fc.Arbitrary<T>, read, write }, 60);
+  test(`${read.name.replace("read", "")} round-trips`, async () => {
+    await checkCodec({ value: fc.record(fields) as fc.Arbitrary<T>, read, write }, 60);
   });
 }

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -63,8 +63,8 @@ test("an invalid initial message on an election connection is rejected as early 
   for (const bytes of malformed) expect([bytes, readGreeting(hex(bytes))]).toEqual([bytes, "malformed"]);
 });
 
-test("an election initial message is incomplete until its last byte, and no input makes its reader throw", () => {
-  fc.assert(
+test("an election initial message is incomplete until its last byte, and no input makes its reader throw", async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.string({ minLength: 1, maxLength: 60 }), fc.uint8Array(), (id, address, noise) => {
       const bytes = greeting(id, address);
       for (let length = 0; length < bytes.length; length++) {
@@ -96,8 +96,8 @@ const notification: fc.Arbitrary<Notification> = fc.record({
   config: fc.option(text, { nil: undefined }),
 }) as fc.Arbitrary<Notification>;
 
-test("election notifications round-trip, whatever bytes follow them", () => {
-  fc.assert(
+test("election notifications round-trip, whatever bytes follow them", async () => {
+  await fc.assert(
     fc.property(notification, fc.uint8Array({ maxLength: 10 }), (n, after) => {
       const bytes = frame(n);
       const frames = new FrameBuffer(ELECTION_FRAME_MAX);
@@ -147,8 +147,8 @@ test("as in Java, a notification is dropped if it is too short, has an unknown s
   expect(readNotification(changed(40, "00000000"))).toMatchObject({ config: "" });
 });
 
-test("no input makes the notification reader throw", () => {
-  fc.assert(
+test("no input makes the notification reader throw", async () => {
+  await fc.assert(
     fc.property(notification, fc.uint8Array({ maxLength: 80 }), fc.nat(), (n, noise, at) => {
       readNotification(noise);
       const bytes = frame(n).subarray(4);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SESSION_NONE } from "../../../core/base/ids.ts";
 import { ZXID_ZERO } from "../../../core/base/zxid.ts";
@@ -50,15 +50,15 @@ test("the connect response is one byte shorter if the request had no readOnly fi
   expect(encode(writeConnectResponse, { ...response, readOnly: false, hasReadOnly: true })).toHaveLength(37);
 });
 
-test("connect requests and responses round-trip", () => {
+test("connect requests and responses round-trip", async () => {
   const shared = { protocolVersion: int, timeOut: int, sessionId: session, passwd: bytesOrNull };
-  checkCodec({
+  await checkCodec({
     value: fc.tuple(fc.record({ ...shared, lastZxidSeen: zxid }), readOnly).map(([a, b]) => ({ ...a, ...b })),
     write: writeConnectRequest,
     read: readConnectRequest,
     mayEndAt: beforeReadOnly,
   });
-  checkCodec({
+  await checkCodec({
     value: fc.tuple(fc.record(shared), readOnly).map(([a, b]) => ({ ...a, ...b })),
     write: writeConnectResponse,
     read: readConnectResponse,
@@ -66,7 +66,7 @@ test("connect requests and responses round-trip", () => {
   });
 });
 
-test("headers round-trip and have fixed sizes", () => {
+test("headers round-trip and have fixed sizes", async () => {
   const request: Codec<RequestHeader> = {
     value: fc.record({ xid: int, type: int }),
     write: (w, { xid, type }) => writeRequestHeader(w, xid, type),
@@ -77,8 +77,8 @@ test("headers round-trip and have fixed sizes", () => {
     write: (w, { xid, zxid, err }) => writeReplyHeader(w, xid, zxid, err),
     read: readReplyHeader,
   };
-  checkCodec(request);
-  checkCodec(reply);
+  await checkCodec(request);
+  await checkCodec(reply);
   expect(encode(request.write, { xid: 1, type: 4 })).toHaveLength(REQUEST_HEADER_BYTES);
   expect(encode(reply.write, { xid: 1, zxid: ZXID_ZERO, err: 0 })).toHaveLength(REPLY_HEADER_BYTES);
 });
@@ -91,13 +91,13 @@ test("a watch notification encodes to the same bytes as in ZooKeeper 3.8", () =>
   expect([r.failed, r.remaining]).toEqual([false, 0]);
 });
 
-test("auth packets and watcher events round-trip", () => {
-  checkCodec({
+test("auth packets and watcher events round-trip", async () => {
+  await checkCodec({
     value: fc.record({ type: int, scheme: textOrNull, auth: bytesOrNull }),
     write: writeAuthPacket,
     read: readAuthPacket,
   });
-  checkCodec({
+  await checkCodec({
     value: fc.record({ type: int, state: int, path: textOrNull }),
     write: writeWatcherEvent,
     read: readWatcherEvent,

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Reader } from "../../../core/jute/reader.ts";
 import { Writer } from "../../../core/jute/writer.ts";
@@ -54,11 +54,11 @@ const result: fc.Arbitrary<MultiResult> = fc.oneof(
   fc.record({ type: fc.constant(OpCode.error), err: int }),
 );
 
-test("multi, multiRead and their responses round-trip", () => {
+test("multi, multiRead and their responses round-trip", async () => {
   const many = { maxLength: 4 };
-  checkCodec({ value: fc.array(op, many), write: writeMultiRequest, read: readMultiRequest });
-  checkCodec({ value: fc.array(readOp, many), write: writeMultiReadRequest, read: readMultiReadRequest });
-  checkCodec({ value: fc.array(result, many), write: writeMultiResponse, read: readMultiResponse });
+  await checkCodec({ value: fc.array(op, many), write: writeMultiRequest, read: readMultiRequest });
+  await checkCodec({ value: fc.array(readOp, many), write: writeMultiReadRequest, read: readMultiReadRequest });
+  await checkCodec({ value: fc.array(result, many), write: writeMultiResponse, read: readMultiResponse });
 });
 
 test("an empty multi is encoded as only its closing header", () => {

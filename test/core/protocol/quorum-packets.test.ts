@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -101,8 +101,8 @@ const packet: fc.Arbitrary<{ readonly packet: Packet; readonly bytes: Uint8Array
   }),
 );
 
-test("quorum packets: packets round-trip wherever the stream is split", () => {
-  fc.assert(
+test("quorum packets: packets round-trip wherever the stream is split", async () => {
+  await fc.assert(
     fc.property(fc.array(packet, { maxLength: 6 }), fc.array(fc.nat()), (all, cuts) => {
       const bytes = joined(...all.map((one) => one.bytes));
       expect(packetsOf(bytes, cuts)).toEqual({ packets: all.map((one) => one.packet), malformed: false });
@@ -111,8 +111,8 @@ test("quorum packets: packets round-trip wherever the stream is split", () => {
   );
 });
 
-test("quorum packets: packets round-trip when they arrive byte by byte", () => {
-  fc.assert(
+test("quorum packets: packets round-trip when they arrive byte by byte", async () => {
+  await fc.assert(
     fc.property(fc.array(packet, { maxLength: 3 }), (all) => {
       const bytes = joined(...all.map((one) => one.bytes));
       const cuts = Array.from({ length: bytes.length }, (_, i) => i);
@@ -122,8 +122,8 @@ test("quorum packets: packets round-trip when they arrive byte by byte", () => {
   );
 });
 
-test("quorum packets: no input makes the decoder throw, and the result does not depend on chunk boundaries", () => {
-  fc.assert(
+test("quorum packets: no input makes the decoder throw, and the result does not depend on chunk boundaries", async () => {
+  await fc.assert(
     fc.property(
       packet,
       packet,
@@ -225,8 +225,8 @@ function dataOf(bytes: Uint8Array): Uint8Array | null {
   return packets[0]!.data;
 }
 
-test("quorum packets: payloads round-trip, and truncated payloads are rejected", () => {
-  fc.assert(
+test("quorum packets: payloads round-trip, and truncated payloads are rejected", async () => {
+  await fc.assert(
     fc.property(
       session,
       int,

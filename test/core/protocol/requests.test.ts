@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Reader } from "../../../core/jute/reader.ts";
 import * as requests from "../../../core/protocol/requests.ts";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Reader } from "../../../core/jute/reader.ts";
 import { readStat, STAT_BYTES, writeStat } from "../../../core/protocol/data.ts";
@@ -26,8 +26,8 @@ testCodec(
 );
 testCodec({ token: bytesOrNull }, codecs.readSaslResponse, codecs.writeSaslResponse);
 
-test("Stat round-trips", () => {
-  checkCodec({ value: stat, read: readStat, write: writeStat });
+test("Stat round-trips", async () => {
+  await checkCodec({ value: stat, read: readStat, write: writeStat });
 });
 
 test("a Stat's eleven fields are encoded in the order of ZooKeeper's jute definition", () => {

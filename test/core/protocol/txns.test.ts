@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { adler32 } from "../../../core/base/checksums.ts";
 import { Reader } from "../../../core/jute/reader.ts";
@@ -117,8 +117,8 @@ test("txn codec: create2 inside a multi is written as create, because 3.8.0 skip
   expect(written).toEqual(entryOfMulti(OpCode.create));
 });
 
-test("txn codec: every txn type round-trips", () => {
-  checkCodec(
+test("txn codec: every txn type round-trips", async () => {
+  await checkCodec(
     {
       value: entry,
       write: writeTxnEntry,

@@ -1,5 +1,5 @@
 /** Configurations of all forms, at random. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Arbitrary } from "fast-check";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
@@ -37,8 +37,8 @@ const id = fc.integer({ min: 0, max: 300 });
 const majorityText = fc
   .tuple(
     fc.uniqueArray(id, { minLength: 1, maxLength: 9 }),
-    fc.infiniteStream(voter),
-    fc.infiniteStream(observer),
+    fc.iterator(voter, { minLength: Infinity }),
+    fc.iterator(observer, { minLength: Infinity }),
     fc.nat({ max: 8 }),
     fc.maxSafeInteger().map(Math.abs),
     fc.constantFrom(",", "\n", " ,\n", "\r\n"),

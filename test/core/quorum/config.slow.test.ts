@@ -1,11 +1,11 @@
 /** Properties of generated quorum configurations. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { anyConfig, hierarchical, majority, parsed } from "./arbitraries.ts";
 
-test("quorum config: a configuration round-trips through its text", () => {
-  fc.assert(
+test("quorum config: a configuration round-trips through its text", async () => {
+  await fc.assert(
     fc.property(anyConfig, (config) => {
       const again = parsed(config.text());
       expect(again.text()).toBe(config.text());
@@ -19,7 +19,7 @@ test("quorum config: a configuration round-trips through its text", () => {
   );
 });
 
-test("quorum config: no input makes the parser throw, and error messages stay short and printable", () => {
+test("quorum config: no input makes the parser throw, and error messages stay short and printable", async () => {
   const pieces = fc.constantFrom(
     "server.1=",
     "a:1:2",
@@ -37,7 +37,7 @@ test("quorum config: no input makes the parser throw, and error messages stay sh
     "\0",
     "é",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string({ unit: "binary" }),
@@ -53,8 +53,8 @@ test("quorum config: no input makes the parser throw, and error messages stay sh
   );
 });
 
-test("any two quorums of one configuration have a server in common", () => {
-  fc.assert(
+test("any two quorums of one configuration have a server in common", async () => {
+  await fc.assert(
     fc.property(fc.oneof(majority, hierarchical), fc.nat(), (config, mask) => {
       const one = config.voters.filter((_, i) => (mask >> i) & 1);
       const others = config.voters.filter((id) => !one.includes(id));

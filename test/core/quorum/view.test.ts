@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { AckSet } from "../../../core/quorum/ack-set.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
@@ -48,8 +48,8 @@ test("during a reconfig, the members of both configurations are known, and activ
   expect(view.weightOf(1)).toBe(1);
 });
 
-test("a proposal has enough ACKs exactly when they include a quorum of every configuration", () => {
-  fc.assert(
+test("a proposal has enough ACKs exactly when they include a quorum of every configuration", async () => {
+  await fc.assert(
     fc.property(
       anyConfig,
       anyConfig,

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SESSION_NONE } from "../../../core/base/ids.ts";
 import { nextZxid } from "../../../core/base/zxid.ts";
@@ -37,7 +37,7 @@ function wideTree(): DataTree {
   return tree;
 }
 
-test("largest subtrees: the result equals that of adding up every node, for any tree, depth and limit", () => {
+test("largest subtrees: the result equals that of adding up every node, for any tree, depth and limit", async () => {
   const small = fc.integer({ min: 1, max: 4 });
   const property = fc.property(anyEntries(40), small, small, fc.nat(), (entries, depth, limit, which) => {
     const tree = new DataTree(TREE_OPTIONS);
@@ -58,7 +58,7 @@ test("largest subtrees: the result equals that of adding up every node, for any 
       expect(found.map((each) => each[key])).toEqual(sizes.sort((a, b) => b - a).slice(0, limit));
     }
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test("largest subtrees: nodes that change between slices do not hide or repeat the others", () => {

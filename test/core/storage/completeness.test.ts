@@ -1,5 +1,5 @@
 /** Losses that no digest shows, and the directories of other servers, which must still open. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
@@ -71,8 +71,8 @@ function removeLaterSnapshots(disk) {
   for (const name of disk.names()) if (/snapshot\.[^0]/.test(name)) disk.delete(name);
 }
 
-test("a standalone server notices the loss of any log that it replays, even one with only sessions", () => {
-  fc.assert(
+test("a standalone server notices the loss of any log that it replays, even one with only sessions", async () => {
+  await fc.assert(
     fc.property(stepsOf(["vivarium", "restart", "snapshot"]), fc.nat(), (steps, nth) => {
       const { disk, last } = after(steps);
       removeLaterSnapshots(disk);
@@ -83,8 +83,8 @@ test("a standalone server notices the loss of any log that it replays, even one 
   );
 });
 
-test("a standalone server opens what Apache and earlier releases have written in any order, also from an older snapshot", () => {
-  fc.assert(
+test("a standalone server opens what Apache and earlier releases have written in any order, also from an older snapshot", async () => {
+  await fc.assert(
     fc.property(stepsOf(Object.keys(STEPS)), (steps) => {
       const { disk, last } = after([...steps, "restart"]);
       expect(recover(disk)).toMatchObject({ lastZxid: last });

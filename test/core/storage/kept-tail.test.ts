@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { DiskRunner } from "../../../core/storage/disk/disk-runner.ts";
@@ -76,7 +76,7 @@ test.each([
   expect(snap(disk, common) && keptTxns(disk.files())).toEqual(kept);
 });
 
-test("a SNAP keeps every txn of the tail, and a purge leaves them wherever it would leave a copy", () => {
+test("a SNAP keeps every txn of the tail, and a purge leaves them wherever it would leave a copy", async () => {
   const upTo = (max) => fc.integer({ min: 1, max });
   const ages = fc.record({
     logs: upTo(12),
@@ -103,7 +103,7 @@ test("a SNAP keeps every txn of the tail, and a purge leaves them wherever it wo
     expect(runJob(purged, (io) => purge(io, 3, { keptSizeLimit }))).toEqual({ removed: [] });
     expect(keptTxns(purged.files()).filter((zxid) => zxid > common)).toEqual(tail.zxids);
   });
-  fc.assert(property, { numRuns: 150, seed: 1 });
+  await fc.assert(property, { numRuns: 150, seed: 1 });
   expect(seen).toEqual(new Set(["snapshots too", "whole logs", "the tail"]));
 });
 

@@ -1,5 +1,5 @@
 /** Properties of the log reader and the torn-tail rule, for values with zeros and values that look like log entries. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { adler32 } from "../../../core/base/checksums.ts";
 import { Prng } from "../../../core/base/prng.ts";
@@ -71,8 +71,8 @@ function expectDamageOrAll(disk: MemoryDisk, config: ReturnType<typeof configFor
   else expect(result.lastZxid).toBe(count);
 }
 
-test("log damage: a flipped bit is reported, even after a power loss", () => {
-  fc.assert(
+test("log damage: a flipped bit is reported, even after a power loss", async () => {
+  await fc.assert(
     fc.property(
       logs,
       places,
@@ -88,8 +88,8 @@ test("log damage: a flipped bit is reported, even after a power loss", () => {
   );
 });
 
-test("log damage: a byte changed to a non-zero value is reported, even after a power loss", () => {
-  fc.assert(
+test("log damage: a byte changed to a non-zero value is reported, even after a power loss", async () => {
+  await fc.assert(
     fc.property(logs, places, fc.integer({ min: 1, max: 255 }), ({ log, ends, diskWith }, place, byte) => {
       const changed = log.with(placeIn(ends, place), byte);
       fc.pre(!hasAlignedZeros(changed));
@@ -107,8 +107,8 @@ function hasAlignedZeros(log: Uint8Array): boolean {
   return sectors.some((at) => !isZero(at - 8, 8)) && sectors.some((at) => !isZero(at + 512, 8));
 }
 
-test("log damage: a zeroed range before the last byte is reported by both recovery and TRUNC", () => {
-  fc.assert(
+test("log damage: a zeroed range before the last byte is reported by both recovery and TRUNC", async () => {
+  await fc.assert(
     fc.property(logs, places, places, chunks, ({ log, ends, diskWith }, a, b, chunk) => {
       const [from, to] = [placeIn(ends, a), placeIn(ends, b)].sort((x, y) => x - y);
       const changed = log.slice().fill(0, from, to);
@@ -121,8 +121,8 @@ test("log damage: a zeroed range before the last byte is reported by both recove
   );
 });
 
-test("log damage: a write that is cut off at any byte is not damage", () => {
-  fc.assert(
+test("log damage: a write that is cut off at any byte is not damage", async () => {
+  await fc.assert(
     fc.property(logs, places, fc.boolean(), chunks, ({ log, ends, diskWith }, place, isPadded, chunk) => {
       const at = placeIn(ends, place);
       const disk = diskWith(isPadded ? log.slice().fill(0, at) : log.slice(0, at));
@@ -147,14 +147,14 @@ test("log damage: a lost sector is a torn tail, not corruption, even if its chec
     expect(recovered(diskWith(log.slice().fill(0, at, at + 512)), configFor(true)).lastZxid).toBe(0);
 });
 
-test("log damage: two flipped bits in an entry with all-zero data are reported, even after a power loss", () => {
+test("log damage: two flipped bits in an entry with all-zero data are reported, even after a power loss", async () => {
   const { log, ends, diskWith } = written([0, 0, new Uint8Array(1900)]);
   // Behind the length and before the end byte; half of them in the txn header.
   const offsets = fc.oneof(
     anyIndex.map((n) => n % 32),
     anyIndex.map((n) => n % (ends[3]! - ends[2]! - 13)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(offsets, fc.nat(7)), { minLength: 2, maxLength: 2 }), (flips) => {
       const changed = log.slice();
       for (const [offset, bit] of flips) changed[ends[2]! + 12 + offset]! ^= 1 << bit;
@@ -164,9 +164,9 @@ test("log damage: two flipped bits in an entry with all-zero data are reported, 
   );
 });
 
-test("log damage: whichever unsynced sectors survive a power loss, the server starts with every synced entry", () => {
+test("log damage: whichever unsynced sectors survive a power loss, the server starts with every synced entry", async () => {
   const lostSectors = fc.noBias(fc.array(fc.boolean(), { minLength: 64, maxLength: 64 }));
-  fc.assert(
+  await fc.assert(
     fc.property(logs, anyIndex, lostSectors, chunks, ({ log, ends, diskWith }, index, lost, chunk) => {
       const synced = index % (ends.length - 1);
       const durable = synced === 0 ? 0 : ends[synced]!;
@@ -250,8 +250,8 @@ test("log damage: a learner is not sent txns across a hole in an older log", () 
   expect(runJob(disk, (io) => tail.next(io))).toMatchObject({ message: DAMAGED.fatal });
 });
 
-test("log damage: the length of a run of zero bytes is measured exactly, at any alignment", () => {
-  fc.assert(
+test("log damage: the length of a run of zero bytes is measured exactly, at any alignment", async () => {
+  await fc.assert(
     fc.property(value, fc.nat(9), fc.nat(99), (whole, skipped, from) => {
       const bytes = whole.subarray(skipped);
       const first = bytes.findIndex((byte, at) => at >= from && byte !== 0);

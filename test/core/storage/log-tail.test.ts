@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -203,7 +203,7 @@ test("log tail: a gap is reported if a disk read fails", () => {
   expect([tail.state, tail.reason]).toEqual(["gap", expect.stringContaining("cannot be read")]);
 });
 
-test("log tail: any history is returned completely, with any batch size", () => {
+test("log tail: any history is returned completely, with any batch size", async () => {
   const sizes = fc.array(fc.integer({ min: 0, max: 400 }), { minLength: 1, maxLength: 40 });
   const property = fc.property(sizes, fc.integer({ min: 16, max: 700 }), fc.nat(), (program, chunk, which) => {
     const history = new HistoryWriter(configWith({ preAllocSize: which % 2 === 0 ? 0 : 1024 }));
@@ -219,5 +219,5 @@ test("log tail: any history is returned completely, with any batch size", () => 
     const tail = begin(disk, from, chunk);
     expect(readOn(disk, tail)).toEqual(history.zxids.filter((zxid) => zxid > from));
   });
-  fc.assert(property, { seed: 11, numRuns: 100 });
+  await fc.assert(property, { seed: 11, numRuns: 100 });
 });

@@ -1,12 +1,12 @@
 /** The snapshot reader with generated input. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { joined } from "../../support/bytes.ts";
 import { newTree } from "../../support/storage-history.ts";
 import { CREATOR, create, someTree, streamOf, readerOf, read } from "./snapshot-stream-setup.ts";
 
-test("snapshot stream: the stream may be split anywhere, and the bytes after the signature are kept", () => {
+test("snapshot stream: the stream may be split anywhere, and the bytes after the signature are kept", async () => {
   const tree = newTree();
   for (const path of ["/a", "/a/b", "/ä €"]) create(tree, path);
   create(tree, "/closed", 5, false, CREATOR);
@@ -26,7 +26,7 @@ test("snapshot stream: the stream may be split anywhere, and the bytes after the
     expect(read(reader, both, sizes)[0]).toBe("done");
     expect(reader.tree.treeDigest.equals(tree.treeDigest)).toBe(true);
   });
-  fc.assert(property, { seed: 3, numRuns: 60 });
+  await fc.assert(property, { seed: 3, numRuns: 60 });
 });
 
 test("snapshot stream: no input makes the reader throw", () => {

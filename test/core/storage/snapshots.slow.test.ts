@@ -1,5 +1,5 @@
 /** Snapshots of large trees, and of generated data. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { SnappyCompressor, snappyBound, snappyDecompress } from "../../../core/storage/snapshot/snappy.ts";
@@ -23,7 +23,7 @@ test("snapshots: the writer has at most two chunks in flight, however slow the d
   expect(disk.unsyncedBytesMax).toBeLessThan(9.5 * 1024 * 1024);
 });
 
-test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
+test("snapshots: snappy blocks round-trip, and garbage is rejected", async () => {
   const compressor = new SnappyCompressor();
   const input = fc.oneof(
     fc.uint8Array({ maxLength: 2000, size: "large" }),
@@ -31,7 +31,7 @@ test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
       .array(fc.constantFrom("abc", "abcdefgh", "/path/to/", "\0\0\0\0"), { maxLength: 800 })
       .map((words) => new TextEncoder().encode(words.join(""))),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(input, fc.nat(), (bytes, spot) => {
       const output = new Uint8Array(snappyBound(bytes.length));
       const end = compressor.compress(bytes, 0, bytes.length, output, 0);
@@ -43,7 +43,7 @@ test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
     }),
     { seed: 1, numRuns: 300 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       const decoded = snappyDecompress(bytes, 0, bytes.length);
       expect(decoded === undefined || decoded.length < 20_000_000).toBe(true);

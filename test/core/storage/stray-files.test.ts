@@ -1,5 +1,5 @@
 /** Files in the wrong places, on a simulated disk. Whatever a refusal advises is carried out word for word. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import type { ServerConfig } from "../../../core/config.ts";
@@ -36,10 +36,10 @@ function startAsAdvised(files: Files, config: ServerConfig = CONFIG): number[] |
   return startAsAdvised(moved, config);
 }
 
-test("misplaced files: wherever logs and snapshots are, the server loads the whole history or refuses to start", () => {
+test("misplaced files: wherever logs and snapshots are, the server loads the whole history or refuses to start", async () => {
   const files = [...nineTxns()];
   const places = fc.array(fc.constantFrom(...PLACES), { minLength: files.length, maxLength: files.length });
-  fc.assert(
+  await fc.assert(
     fc.property(places, fc.option(fc.constantFrom("data", "log")), (chosen, backup) => {
       const spread = new Map(files.map(([name, bytes], i) => [chosen[i] + baseOf(name), bytes]));
       if (backup !== null) spread.set(`${backup}/snapshot.20260105`, BACKUP);

@@ -1,5 +1,5 @@
 /** Truncation at each crash point, and of generated histories. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
@@ -73,7 +73,7 @@ function historyOf(program: readonly Deed[], preAllocSize: number): HistoryWrite
   return history;
 }
 
-test("truncation: for any history, zxid and crash point, recovery finds the old or the truncated history", () => {
+test("truncation: for any history, zxid and crash point, recovery finds the old or the truncated history", async () => {
   const property = fc.property(
     deeds,
     fc.nat(),
@@ -96,5 +96,5 @@ test("truncation: for any history, zxid and crash point, recovery finds the old 
       expect(zxidsIn(recovered(storage).tree)).toEqual(upTo(all, zxid));
     },
   );
-  fc.assert(property, { seed: 7, numRuns: 120 });
+  await fc.assert(property, { seed: 7, numRuns: 120 });
 });

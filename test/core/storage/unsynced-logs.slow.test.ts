@@ -1,5 +1,5 @@
 /** Logs that were written with forceSync=no: large tails, and generated losses of sectors. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TxnLog } from "../../../core/storage/log/txn-log.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
@@ -15,10 +15,10 @@ test("forceSync=no: the tail behind a hole is kept whole, even beyond 16 MiB", (
   expect(zxidsOn(writer.disk)).toEqual(upTo(20).filter((zxid) => zxid !== 2));
 });
 
-test("forceSync=no: whichever sectors are lost, a start serves a prefix that a new epoch can continue", () => {
+test("forceSync=no: whichever sectors are lost, a start serves a prefix that a new epoch can continue", async () => {
   const step = fc.oneof({ weight: 6, arbitrary: fc.nat(900) }, fc.constantFrom("roll", "epoch", "snapshot"));
   const steps = fc.array(step, { minLength: 5, maxLength: 40 });
-  const property = fc.property(steps, fc.infiniteStream(fc.nat(5)), (program, draws) => {
+  const property = fc.property(steps, fc.iterator(fc.nat(5), { minLength: Infinity }), (program, draws) => {
     const writer = new HistoryWriter({ ...SAME_BOOT, preAllocSize: 1024 });
     writer.nextEpoch();
     for (const each of program) {
@@ -51,5 +51,5 @@ test("forceSync=no: whichever sectors are lost, a start serves a prefix that a n
     next.commit();
     expect(zxidsIn(recovered(disk, SAME_BOOT).tree)).toEqual(served);
   });
-  fc.assert(property, { seed: 60, numRuns: 200 });
+  await fc.assert(property, { seed: 60, numRuns: 200 });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import { AdHash } from "../../../core/tree/digest.ts";
@@ -39,8 +39,8 @@ test.each([
     expect([tree.hasDigest(digest), tree.hasDigest53(digest.to53())]).toEqual([false, false]);
 });
 
-test("ASCII digest: it follows any txns, from whichever one it is first needed", () => {
-  fc.assert(
+test("ASCII digest: it follows any txns, from whichever one it is first needed", async () => {
+  await fc.assert(
     fc.property(anyEntries(120), fc.nat({ max: 60 }), (entries, first) => {
       const tree = new DataTree(TREE_OPTIONS);
       const naive = new NaiveTree();

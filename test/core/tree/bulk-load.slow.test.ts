@@ -1,5 +1,5 @@
 /** A snapshot's bytes give the same tree as inserting its nodes one by one, whatever their order and names. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Writer } from "../../../core/jute/writer.ts";
 import { SnapshotBodyReader } from "../../../core/storage/snapshot/snapshot-body.ts";
@@ -38,11 +38,11 @@ function expectSame(paths: readonly string[]): boolean {
   return true;
 }
 
-test("bulk load: the result equals a node-by-node load, in any order and with duplicates, orphans and malformed UTF-8", () => {
+test("bulk load: the result equals a node-by-node load, in any order and with duplicates, orphans and malformed UTF-8", async () => {
   const name = fc.constantFrom("a", "ab", "e", "zookeeper", "\xc3\xa4", "\xc3", "x".repeat(70));
   const leaves = fc.array(fc.array(name, { minLength: 1, maxLength: 3 }), { minLength: 1 });
   const outcomes = new Set<boolean>();
-  fc.assert(
+  await fc.assert(
     fc.property(leaves, fc.boolean(), fc.nat(3), fc.nat(), (lists, sorted, flaw, where) => {
       const paths = [...new Set(lists.flatMap((names) => names.map((_, i) => `/${names.slice(0, i + 1).join("/")}`)))];
       paths.push("/session");

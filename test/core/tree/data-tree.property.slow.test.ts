@@ -1,5 +1,5 @@
 /** The tree against the naive model: any transactions, in any order, replays included. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import { type NaiveEvent, NaiveTree } from "../../support/naive-tree.ts";
@@ -8,8 +8,8 @@ import { anyEntries, expectEqualsNaive, recordingListener, TREE_OPTIONS } from "
 test.each([
   ["any txns produce the same error codes, events, nodes and digest as the model", true, { seed: 1, numRuns: 50 }],
   ["the same txns give the same tree with or without a change listener", false, { seed: 2, numRuns: 20 }],
-])("data tree: %s", (_, isListening, runs) => {
-  fc.assert(
+])("data tree: %s", async (_, isListening, runs) => {
+  await fc.assert(
     fc.property(anyEntries(150), (entries) => {
       const tree = new DataTree(TREE_OPTIONS);
       const naive = new NaiveTree();

@@ -1,5 +1,5 @@
 /** The digest against values observed on ZooKeeper 3.8 (DigestCalculator, AdHash). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -37,9 +37,9 @@ test("the digest excludes the nodes below /zookeeper", () => {
   expect(["/zookeeper/config", "/zookeeper/quota/a"].some(countsInDigest)).toBe(false);
 });
 
-test("AdHash adds and subtracts modulo 2^64", () => {
+test("AdHash adds and subtracts modulo 2^64", async () => {
   const crc = fc.nat({ max: 0xffff_ffff });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), crc)), crc, crc, (steps, high, low) => {
       const hash = new AdHash(high, low);
       let expected = (BigInt(high) << 32n) | BigInt(low);

@@ -1,5 +1,5 @@
 /** Snapshots taken with a cursor while transactions go on. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Acl } from "../../../core/protocol/data.ts";
 import { DataTree, NO_LISTENER, NO_NODE, type NodeRef, type StatPersisted } from "../../../core/tree/data-tree.ts";
@@ -22,12 +22,12 @@ const number = fc.nat({ max: 0xffff });
 const choice: fc.Arbitrary<Choice> = fc.record({ kind: number, where: number, what: number });
 const steps = (maxLength: number): fc.Arbitrary<Choice[]> => fc.array(choice, { maxLength, size: "max" });
 
-test("a snapshot taken during transactions, plus their replay, is the final tree", () => {
+test("a snapshot taken during transactions, plus their replay, is the final tree", async () => {
   const during = fc.array(fc.record({ choice, visits: fc.constantFrom(0, 0, 0, 1, 1, 2) }), {
     maxLength: 120,
     size: "max",
   });
-  fc.assert(
+  await fc.assert(
     fc.property(steps(150), during, (before, after) => {
       const history = new History();
       const tree = new DataTree(TREE_OPTIONS);
@@ -56,8 +56,8 @@ test("a snapshot taken during transactions, plus their replay, is the final tree
   );
 });
 
-test("replaying a suffix of a history twice changes nothing", () => {
-  fc.assert(
+test("replaying a suffix of a history twice changes nothing", async () => {
+  await fc.assert(
     fc.property(steps(100), fc.nat({ max: 100 }), (choices, from) => {
       const history = new History();
       const entries = choices.map((step) => history.next(step));

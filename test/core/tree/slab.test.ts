@@ -1,14 +1,14 @@
 /** The slab against copies kept apart: what was stored stays until it is freed, and memory comes back. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BufferPool, SPARE_BYTES_MAX, TRIM_PERIOD } from "../../../core/base/buffer-pool.ts";
 import { type BlockRef, Slab } from "../../../core/tree/slab.ts";
 
 const LENGTHS = [1, 7, 8, 9, 30, 30, 100, 100, 128, 129, 160, 161, 1024, 16384, 16385];
 
-test("slab allocator: a block keeps its bytes while other blocks are allocated and freed", () => {
+test("slab allocator: a block keeps its bytes while other blocks are allocated and freed", async () => {
   const step = fc.record({ length: fc.constantFrom(...LENGTHS), pick: fc.nat(), isFree: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: "max" }), (steps) => {
       const slab = new Slab();
       const held: { block: BlockRef; bytes: Uint8Array }[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { hashKey } from "../../../core/base/keyed-hash.ts";
 import { Prng } from "../../../core/base/prng.ts";
@@ -54,8 +54,8 @@ class Model {
   }
 }
 
-test("watch index: after any sequence of changes, its watches, their order and its counters are a plain model's", () => {
-  fc.assert(
+test("watch index: after any sequence of changes, its watches, their order and its counters are a plain model's", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
       const index = new WatchIndex("data");
       const model = new Model();
@@ -108,10 +108,10 @@ test("watch index: after any sequence of changes, its watches, their order and i
   );
 });
 
-test("watch index: an iteration lists each watch that stays, once and in order, while records are freed, reused and moved", () => {
+test("watch index: an iteration lists each watch that stays, once and in order, while records are freed, reused and moved", async () => {
   const change = fc.record({ add: fc.boolean(), path: fc.nat(11).map((i) => `/${i}`) });
   const changes = fc.array(fc.array(change, { maxLength: 6 }), { minLength: 8, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, fc.boolean(), fc.boolean(), (between, isByPath, compacts) => {
       const index = new WatchIndex("data");
       const record = newRecords(1)[0]!;

@@ -1,5 +1,5 @@
 /** The watch table against a list of watches that is searched from end to end for every event. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
@@ -198,8 +198,8 @@ class Pair {
   }
 }
 
-test("watch table: sends the same events as a naive model, for any sequence of watches and changes", () => {
-  fc.assert(
+test("watch table: sends the same events as a naive model, for any sequence of watches and changes", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
       const pair = new Pair();
       steps.forEach((one, i) => pair.run(one, (i + 1) as Zxid));

@@ -164,7 +164,7 @@ describe("synchronizing a learner", () => {
   });
 });
 
-test("from any starting history, a learner has the leader's history when it is sent NEWLEADER", () => {
+test("from any starting history, a learner has the leader's history when it is sent NEWLEADER", async () => {
   const steps = fc.record({
     /** How far it shares the leader's history, what it has beyond that, and whether that is of an epoch of its own. */
     shared: fc.nat(1300),
@@ -173,7 +173,7 @@ test("from any starting history, a learner has the leader's history when it is s
     isVivarium: fc.boolean(),
   });
   const history = [...stretch(1, 1, 400), ...stretch(2, 1, 450), ...stretch(4, 1, 450)];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(steps, { minLength: 1, maxLength: 4 }), (learners) => {
       const bench = established({ history });
       for (const { shared, extra, foreign, isVivarium } of learners) {

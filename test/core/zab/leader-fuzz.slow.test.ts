@@ -79,8 +79,8 @@ const moves: fc.Arbitrary<Move> = fc.oneof(
   ),
 );
 
-test("leader: arbitrary packets from one learner neither stop the others nor cause a commit without a quorum", () => {
-  fc.assert(
+test("leader: arbitrary packets from one learner neither stop the others nor cause a commit without a quorum", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(moves, { maxLength: 8 }), { maxLength: 6 }), fc.boolean(), (connections, early) => {
       const bench = new LeaderBench({ history: stretch(1, 1, 5), observers: [5] }).lead();
       // Ids 1 and 2 are voters that behave; the others' votes count nowhere.

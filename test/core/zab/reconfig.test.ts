@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -146,7 +146,7 @@ test("reconfig: the leader counts towards the new configuration's quorum only if
   expect(asked(without, undefined, { syncedFollowers: new Set([2, 4, 1]) })).toBeInstanceOf(QuorumConfig);
 });
 
-test("reconfig: no client input makes the checks throw", () => {
+test("reconfig: no client input makes the checks throw", async () => {
   const part = fc.constantFrom("server.4=", "d:1:2", ";", "3", ",", "server.", "|", "[::1]", ":", "-1", "=", "\n", "é");
   const words = fc.option(
     fc.oneof(
@@ -155,7 +155,7 @@ test("reconfig: no client input makes the checks throw", () => {
     ),
     { nil: null },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(words, words, words, (joiningServers, leavingServers, newMembers) => {
       const next = asked({ joiningServers, leavingServers, newMembers });
       if (typeof next !== "number") expect(parsed(next.text()).text()).toBe(next.text());
@@ -208,9 +208,9 @@ test("reconfig: a server of weight 0 is never designated as leader", () => {
   expect(designatedLeader(1, servers(4), after, acks(after, 2, 3, 4), [])).toBe(3);
 });
 
-test("reconfig: the designated leader is the old leader, or a voter of the new configuration that acknowledged it", () => {
+test("reconfig: the designated leader is the old leader, or a voter of the new configuration that acknowledged it", async () => {
   const ids = fc.array(fc.integer({ min: 0, max: 12 }));
-  fc.assert(
+  await fc.assert(
     fc.property(
       anyConfig,
       anyConfig,

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BufferPool } from "../../../core/base/buffer-pool.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { PacketType, writePacket } from "../../../core/protocol/quorum-packets.ts";
 import { SharedPackets } from "../../../core/zab/leader/shared-packets.ts";
 
-test("a learner gets exactly the packets after its place, whichever txns are pooled", () => {
+test("a learner gets exactly the packets after its place, whichever txns are pooled", async () => {
   const packets = new SharedPackets();
   const pool = new BufferPool(30);
   const isExact = fc.property(fc.array(fc.uint8Array({ size: "medium" })), (txns) => {
@@ -24,5 +24,5 @@ test("a learner gets exactly the packets after its place, whichever txns are poo
       expect(Buffer.compare(sent.take(), expected.take().subarray(place))).toBe(0);
     }
   });
-  fc.assert(isExact);
+  await fc.assert(isExact);
 });

@@ -58,8 +58,8 @@ function isBetter(adopted: readonly number[], servers: readonly Zxid[][], a: num
   return (servers[a]!.at(-1) ?? 0) > (servers[b]!.at(-1) ?? 0);
 }
 
-test("after any sync plan, the learner has the leader's history", () => {
-  fc.assert(
+test("after any sync plan, the learner has the leader's history", async () => {
+  await fc.assert(
     fc.property(
       worlds,
       fc.nat(12),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { real, simulated } from "../../support/hosts/hosts.ts";
 import { openLoopback } from "../../support/hosts/loopback.ts";

@@ -1,5 +1,5 @@
 /** Services that carry variables of another image, which their own ignores, with each choice of mounts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { isWithin } from "../../../net/container/mounts.ts";
 import { type Image, IMAGES } from "../../../net/container/variables.ts";
@@ -105,7 +105,7 @@ const PAIRS = IMAGES.flatMap((image) =>
 
 test.each(PAIRS)(
   "a service of %s with variables of %s runs as its own, or is refused by name",
-  (image, other) => {
+  async (image, other) => {
     const style = STYLES[image];
     const property = fc.property(mixtures(image, other), ({ variables, strays, mounts, hasData }) => {
       const isMounted = (directory: string): boolean => mounts.some((each) => isWithin(directory, each));
@@ -134,7 +134,7 @@ test.each(PAIRS)(
         hasOwnVolume && (image !== "official" || "ZOO_SERVERS" in variables || !("ZOOKEEPER_SERVERS" in strays));
       if (isShown) expect(behaviour(mixed)).toEqual(behaviour(plan(variables, { mounts, data })));
     });
-    fc.assert(property, { numRuns: sized(15, 200), seed: 1 });
+    await fc.assert(property, { numRuns: sized(15, 200), seed: 1 });
   },
   120_000,
 );

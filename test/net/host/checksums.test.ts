@@ -1,5 +1,5 @@
 import zlib from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, expect, test } from "vitest";
 import { ADLER_BASE, adler32, crc32, crc32Words, setChecksums } from "../../../core/base/checksums.ts";
 import { Prng } from "../../../core/base/prng.ts";
@@ -14,7 +14,7 @@ const nearEdge = fc.tuple(fc.constantFrom(512, 16_384, 32_768), fc.nat(80)).map(
 
 afterEach(() => setChecksums(undefined, undefined));
 
-test("the host's checksums agree with core's for any length, offset and running value", () => {
+test("the host's checksums agree with core's for any length, offset and running value", async () => {
   const inputs = fc.record({
     input: fc.nat(INPUTS.length - 1),
     offset: fc.nat(100),
@@ -37,7 +37,7 @@ test("the host's checksums agree with core's for any length, offset and running 
     expect(sums()).toEqual(own);
     expect(simd(bytes.subarray(start, end), running)).toBe(own[0]);
   });
-  fc.assert(agree, { numRuns: sized(500, 50_000) });
+  await fc.assert(agree, { numRuns: sized(500, 50_000) });
 }, 300_000);
 
 test("core uses the host's checksums for long inputs only", () => {

@@ -1,5 +1,5 @@
 /** No line of a timeline says anything before it is true, or lacks a name. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { abridge } from "../../../sim/timeline/abridge.ts";
@@ -58,7 +58,7 @@ const slowRuns = fc
     });
   });
 
-test("with slow disks, pauses and long latencies, every clause is true by the end of its line", () => {
+test("with slow disks, pauses and long latencies, every clause is true by the end of its line", async () => {
   const seen = new Set();
   const property = fc.property(slowRuns, (given) => {
     const log = logOf(given);
@@ -73,7 +73,7 @@ test("with slow disks, pauses and long latencies, every clause is true by the en
     expect(claims.filter(({ isTrue }) => !isTrue)).toEqual([]);
     expect(lines.filter(({ text }) => MISSING_NAME.test(text))).toEqual([]);
   });
-  fc.assert(property, { numRuns: sized(6, 40), seed: 1, endOnFailure: true });
+  await fc.assert(property, { numRuns: sized(6, 40), seed: 1, endOnFailure: true });
   expect(new Set([...seen, ...RARE_CLAIMS])).toEqual(new Set(Object.keys(CLAIMS)));
 });
 

@@ -1,5 +1,5 @@
 /** Timelines agree with the recorded history. Outcomes come from the log and raw replies, not from the narrator's helpers. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Reader } from "../../../core/jute/reader.ts";
 import { codeName } from "../../../core/protocol/codes.ts";
@@ -11,7 +11,7 @@ import type { FactListener, RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario, scenario, timelineOf } from "../../../sim/index.ts";
 import { sized } from "../../support/size.ts";
 
-test("a timeline states every write's outcome, watch event, leader and reconfig as it really happened", () => {
+test("a timeline states every write's outcome, watch event, leader and reconfig as it really happened", async () => {
   const seen = new Set<string>();
   const property = fc.property(fc.nat(), fc.boolean(), (seed, reconfigEnabled) => {
     let run!: Parameters<NonNullable<RunOptions["attach"]>>;
@@ -56,7 +56,7 @@ test("a timeline states every write's outcome, watch event, leader and reconfig 
       else if (outcome !== "OK" && txn.type === OpCode.multi) seen.add("failed multi");
     }
   });
-  fc.assert(property, { numRuns: sized(8, 60), seed: 1, endOnFailure: true });
+  await fc.assert(property, { numRuns: sized(8, 60), seed: 1, endOnFailure: true });
   expect(seen).toEqual(new Set(["reconfig", "no reply", "failed multi"]));
 });
 

@@ -1,5 +1,5 @@
 /** Small programs of two actors. Each program ends, however its host orders the events. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Millis } from "../../../core/actor.ts";
 import { QUEUED_HIGH_WATER } from "../../../core/outbox.ts";
 import { PLAIN_PORTS } from "../../../net/actor/arguments.ts";

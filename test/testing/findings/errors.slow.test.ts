@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { forAll } from "../../../testing/fast-check.ts";
 import { always, eventually, simulate } from "../../../testing/index.ts";

@@ -1,7 +1,7 @@
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { replaceSites, sitesOf, withPath } from "../../../testing/platform/frames.ts";
 
@@ -16,8 +16,8 @@ const PROGRAM = `Error.prepareStackTrace = (_, sites) => sites.slice(0, 4);
   class Caller { constructor() { return object["get (cached)"](); } }
   (() => new Caller())();`;
 
-test("the sites in a formatted stack are V8's call sites, for any path or URL", () => {
-  fc.assert(
+test("the sites in a formatted stack are V8's call sites, for any path or URL", async () => {
+  await fc.assert(
     fc.property(files, fc.boolean(), (file, isUrl) => {
       const frames = [...runInNewContext(PROGRAM, {}, { filename: isUrl ? pathToFileURL(file).href : file })];
       const stack = ["Error: at a.js:1:1", ...frames.map((frame) => `    at ${frame}`)].join("\n");

@@ -193,7 +193,10 @@ const failingCache = (errorOf: (count: number) => unknown) => async (world: Worl
     const onChange = (): unknown => Promise.reject(errorOf(count++) as Error);
     await new TreeCache(sessions, "/config", { onError: ignore, onChange }).ready();
     log("gains the lock /fake");
-    for (let i = 0; i < 30; i++) await Promise.all([(await sessions.current()).setData("/config", `${i}`), sleep(10)]);
+    for (let i = 0; i < 30; i++) {
+      const zk = await sessions.current();
+      await Promise.all([zk.setData("/config", `${i}`), sleep(10)]);
+    }
     await sessions.close();
   };
   world.process("ann", main);

@@ -1,4 +1,4 @@
-/** .ci/versions runs this file with fast-check 5 too, which has only ES modules. */
+/** fast-check 5 has only ES modules. .ci/versions runs this file with version 4 too. */
 import { expect, test } from "vitest";
 import { JEST_SETTINGS } from "../../docs/jest-example.ts";
 import { fullOnly } from "../../support/size.ts";

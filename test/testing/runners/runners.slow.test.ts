@@ -73,9 +73,8 @@ test("node:test: a simulation that outlasts its test fails it, and t.waitFor wai
     import { simulate } from "vivarium/testing";
     const failsWith = (main, text) => assert.rejects(short("t", (world) => void world.process("ann", main, { restartAfter: 100 })), text);
     test("t.assert", (t) => failsWith(({ run }) => t.assert.equal(run, 2), /ann fails: AssertionError/));
-    // Node 20 has no t.waitFor.
-    test("t.waitFor passes", (t) => t.waitFor && short("t", (world) => t.waitFor(() => assert(world.now > 20000), { timeout: 25000 })));
-    test("t.waitFor fails", (t) => t.waitFor && failsWith(({ run }) => t.waitFor(() => run > 1 || JSON.parse("")), /timed out/));
+    test("t.waitFor passes", (t) => short("t", (world) => t.waitFor(() => assert(world.now > 20000), { timeout: 25000 })));
+    test("t.waitFor fails", (t) => failsWith(({ run }) => t.waitFor(() => run > 1 || JSON.parse("")), /timed out/));
     ${ENDINGS}`,
   );
   expect(warnedOf(node("--test-force-exit node.test.mjs", 1))).toEqual([["forgotten in a test", "test"]]);

@@ -1,4 +1,4 @@
-/** Parts of Node that have timers, threads or state of their own. .ci/versions runs this file on the newest Node too. */
+/** Parts of Node that have timers, threads or state of their own. */
 import crypto from "node:crypto";
 import dns from "node:dns";
 import fs from "node:fs";
@@ -61,7 +61,7 @@ test.each([
   ...given(net.BoundSocket, ["net.BoundSocket", () => () => new net.BoundSocket({ host: "127.0.0.1" }).close()]),
   ...given(fs.Utf8Stream, ["periodicFlush of fs.Utf8Stream", () => () => new fs.Utf8Stream({ periodicFlush: 1 })]),
   ...given(ffi, ["the native addon node:ffi", () => () => ffi.dlopen("missing")]),
-  ...given(process.addUncaughtExceptionCaptureCallback, [
+  ...given(Reflect.get(process, "addUncaughtExceptionCaptureCallback"), [
     "process.addUncaughtExceptionCaptureCallback",
     () => () => process.addUncaughtExceptionCaptureCallback(noop),
   ]),
@@ -122,7 +122,10 @@ test.each([
       return (await (await fs.openAsBlob(`${directory}/parts`)).text()).length;
     },
   ],
-  ...given(Blob.prototype.textStream, ["Blob.textStream", () => lengthOf(new Blob(PARTS).textStream())]),
+  ...given(Reflect.get(Blob.prototype, "textStream"), [
+    "Blob.textStream",
+    () => lengthOf(new Blob(PARTS).textStream()),
+  ]),
   ...given(sqlite?.backup, [
     "sqlite.backup",
     async (directory) => {

@@ -9,6 +9,7 @@ import type { Environment, Main, World } from "../../../testing/index.ts";
 import { simulate } from "../../../testing/index.ts";
 import { wrap } from "../../../testing/runtime/patch.ts";
 import { failureOf, muteConsole, ONCE } from "../failure.ts";
+import { testWith } from "../../support/features.ts";
 import { directoryForFile } from "../../support/file-directory.ts";
 
 const folder = directoryForFile("vivarium-isolation-");
@@ -74,6 +75,26 @@ test("a process's files are closed when it ends", async () => {
   const [descriptor, stream, handle] = opened!;
   expect(handle.fd).toBe(-1);
   for (const fd of [descriptor, Reflect.get(stream, "fd")]) expect(inodeOf(fd)).not.toBe(fs.statSync(file).ino);
+});
+
+// Early releases of Node 26 have no mkstemp.
+testWith("mkstemp" in fs)("the files of mkstemp are closed too, and virtual time waits for their handles", async () => {
+  const prefix = path.join(folder, "temporary-");
+  let opened;
+  await simulate(ONCE, async (world) => {
+    const main = async ({ sleep }: Environment) => {
+      const [first, second] = [fs.mkstempSync(prefix), await fs.promises.mkstemp(prefix)];
+      await second.handle.writeFile("text");
+      opened = { ...first, handle: second.handle };
+      await sleep(Infinity);
+    };
+    const process = world.process("ann", main);
+    await world.sleep(10);
+    expect(opened).toBeDefined();
+    process.crash();
+  });
+  expect(opened.handle.fd).toBe(-1);
+  expect(inodeOf(opened.fd)).not.toBe(fs.statSync(opened.path).ino);
 });
 
 test("a file that the test body resets is not reported as left over from an earlier run", async () => {
@@ -211,10 +232,8 @@ test("each process has its own undici, whose global dispatcher applies to fetch"
       const { request, Agent, setGlobalDispatcher } = await load<typeof Undici>("undici");
       await expect(request("http://mute/", { headersTimeout: 1500 })).rejects.toMatchObject(timedOut);
       setGlobalDispatcher(new Agent({ headersTimeout: 1500 }));
-      // From undici 8 on, Node's fetch ignores the dispatchers of version 6.
-      const isIgnored = Number.parseInt(process.versions["undici"]!) >= 8;
       const fetched = fetch("http://mute/", { signal: AbortSignal.timeout(5000) });
-      await expect(fetched).rejects.toMatchObject(isIgnored ? { name: "TimeoutError" } : { cause: timedOut });
+      await expect(fetched).rejects.toMatchObject({ cause: timedOut });
     });
     world.process("bob", async ({ sleep }) => {
       await sleep(3000);

@@ -1,6 +1,6 @@
 /**
  * A new function of Node can bring real time, randomness or I/O into a simulation. So someone must have decided about each
- * name, in node-names.txt. .ci/versions runs this file on the newest Node, whose release .ci/node fixes.
+ * name, in node-names.txt.
  */
 import { readFileSync } from "node:fs";
 import path from "node:path";

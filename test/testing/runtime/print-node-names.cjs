@@ -1,8 +1,6 @@
 /** Prints, as JSON, the names that this Node exports: those of each built-in module, and of the objects in the arguments. */
 const { builtinModules } = require("node:module");
 
-/** Before Node 24, the list lacks the modules that have only a name with the prefix. */
-const PREFIXED = ["sea", "sqlite", "test", "test/reporters"];
 const OF_ANY_OBJECT = new Set(["constructor", "length", "name", "prototype", "arguments", "caller"]);
 
 /** Leaves out private names and the values that cannot do anything, such as numbers. */
@@ -26,7 +24,7 @@ function namesOf(owner) {
 
 const owners = { globalThis: namesOf(globalThis) };
 const modules = new Map();
-for (const name of [...builtinModules.map((id) => id.replace("node:", "")), ...PREFIXED]) {
+for (const name of builtinModules.map((id) => id.replace("node:", ""))) {
   const exported = process.getBuiltinModule(`node:${name}`);
   if (exported !== undefined && !name.startsWith("_")) modules.set(name, exported);
 }

@@ -2,6 +2,7 @@
 import fs from "node:fs";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { check } from "../../support/run-details.ts";
 import { connect as connectOverSockets } from "../../../net/index.ts";
 import { faults, forAll } from "../../../testing/fast-check.ts";
 import { eventually, simulate } from "../../../testing/index.ts";
@@ -89,7 +90,7 @@ test("the faults of the fast-check arbitrary can expire a long session", async (
     faults({ clients: ["ann"], only: ["partition"] }),
     async (one) => !(await run(one)),
   );
-  expect((await fc.check(property, { seed: 1, endOnFailure: true })).failed).toBe(true);
+  expect((await check(property, { seed: 1, endOnFailure: true })).failed).toBe(true);
 });
 
 /** After a restart, it waits only so many seconds for its old node to go. */

@@ -2,6 +2,7 @@
 import assert from "node:assert";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { check } from "../../support/run-details.ts";
 import { always, exclusive, never, simulate, sometimes } from "../../../testing/index.ts";
 import { messageOf, muteConsole, ONCE } from "../failure.ts";
 
@@ -100,14 +101,14 @@ test.each(NOTES)("the note %s fails a test only with failOnWarning", async (id, 
 });
 
 test("one example of a fast-check property may exercise nothing, but not have a mistake", async () => {
-  const check = (body, options) =>
-    fc.check(
+  const examples = (body, options) =>
+    check(
       fc.asyncProperty(fc.nat(), () => simulate({ ...ONCE, ...options }, body)),
       { numRuns: 2, endOnFailure: true },
     );
-  expect((await check(neverEntered)).failed).toBe(false);
-  expect((await check(neverEntered, { failOnWarning: true })).failed).toBe(true);
-  for (const body of [noReturn, wrongHost]) expect((await check(body)).failed).toBe(true);
+  expect((await examples(neverEntered)).failed).toBe(false);
+  expect((await examples(neverEntered, { failOnWarning: true })).failed).toBe(true);
+  for (const body of [noReturn, wrongHost]) expect((await examples(body)).failed).toBe(true);
 });
 
 test("the failure for a trigger that never fires has no control character of that trigger", async () => {

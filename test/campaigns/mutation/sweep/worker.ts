@@ -2,11 +2,11 @@
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
-import type { File, VitestRunner } from "@vitest/runner";
-import { collectTests, startTests } from "@vitest/runner";
-import { getTests, hasFailed } from "@vitest/runner/utils";
-import fc from "fast-check";
+import * as fc from "fast-check";
+import type { RunnerTask, RunnerTestFile } from "vitest";
 import { expect } from "vitest";
+import { collectTests, startTests } from "vitest/internal/browser";
+import type { VitestRunner } from "vitest/runtime";
 import type * as Catalogue from "../../../../scenarios/catalogue.ts";
 import type * as Explore from "../../../../sim/explore/explore-seed.ts";
 import { begin, end } from "./switches.ts";
@@ -47,6 +47,8 @@ expect.extend({
 fc.configureGlobal({ seed: 1, endOnFailure: true });
 let imports = 0;
 
+const testsOf = (task: RunnerTask): RunnerTask[] => ("tasks" in task ? task.tasks.flatMap(testsOf) : [task]);
+
 async function runTest({ root, file, index, timeout }: Task, url: string): Promise<Partial<Result>> {
   testFile = path.join(root, file);
   const sequence = { hooks: "stack", setupFiles: "list", seed: 1 };
@@ -56,15 +58,18 @@ async function runTest({ root, file, index, timeout }: Task, url: string): Promi
     // The file is evaluated again, because what it builds outside its tests can depend on the mutation.
     importFile: () => import(`${url}?${imports++}`),
     onCleanupWorkerContext: (listener: () => unknown) => (cleanUp = listener),
-    onCollected(files: File[]) {
-      for (const [i, test] of getTests(files).entries()) if (index !== undefined && i !== index) test.mode = "skip";
+    onCollected(files: RunnerTestFile[]) {
+      for (const [i, test] of files.flatMap(testsOf).entries())
+        if (index !== undefined && i !== index) test.mode = "skip";
     },
   } as unknown as VitestRunner;
   const [result] = await (index === undefined ? collectTests : startTests)([testFile], runner);
   await cleanUp?.();
-  const tests = getTests(result!);
+  const tests = testsOf(result!);
   const [error] = [result!, ...tests].flatMap((task) => task.result?.errors ?? []);
-  const failure = hasFailed(result!) ? (error?.message ?? "a hook fails") : undefined;
+  const failure = [result!, ...tests].some((task) => task.result?.state === "fail")
+    ? (error?.message ?? "a hook fails")
+    : undefined;
   return index === undefined ? { failure, names: tests.map(({ name }) => name) } : { failure };
 }
 

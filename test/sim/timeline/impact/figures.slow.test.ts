@@ -1,5 +1,5 @@
 /** Each figure of the impact, against the packets in the run's history and the times that the scenario states. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { codeName } from "../../../../core/protocol/codes.ts";
 import { scenario } from "../../../../sim/index.ts";
@@ -122,7 +122,7 @@ function checkSessions({ given, history, measured }) {
   }
 }
 
-test("each figure of the impact agrees with the run's history", () => {
+test("each figure of the impact agrees with the run's history", async () => {
   const seen = new Set();
   const agrees = fc.property(runs, (drawn) => {
     const run = simulate(drawn);
@@ -133,7 +133,7 @@ test("each figure of the impact agrees with the run's history", () => {
     const figures = Object.entries({ ...measured, ...measured.writes, ...measured.requests });
     for (const [name, value] of figures) if ((value.length ?? value) > 0) seen.add(name);
   });
-  fc.assert(agrees, { numRuns: sized(40, 600), seed: 1 });
+  await fc.assert(agrees, { numRuns: sized(40, 600), seed: 1 });
   expect([...seen]).toEqual(
     expect.arrayContaining(["outages", "elections", "disconnections", "expiredSessions", "failed", "waited", "unsent"]),
   );

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { DiskOp, DiskOutcome } from "../../../../core/actor.ts";
 import { Prng } from "../../../../core/base/prng.ts";
@@ -196,10 +196,10 @@ test("power loss: mode sectors keeps or loses each sector as a whole", () => {
   expect(seen.size).toBe(8);
 });
 
-test("power loss: synced bytes survive in every mode", () => {
+test("power loss: synced bytes survive in every mode", async () => {
   const text = fc.string({ unit: fc.constantFrom("a", "b", "c"), minLength: 1, maxLength: 700 });
   const losses = fc.constantFrom(...SURVIVALS);
-  fc.assert(
+  await fc.assert(
     fc.property(text, fc.array(text, { maxLength: 4 }), losses, fc.nat(1000), (synced, after, survival, seed) => {
       const bench = new Bench().append(A, synced).ask("reserve", A, { length: 4096 }).persist(A);
       for (const piece of after) bench.append(A, piece);

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Clock, STEADY_CLOCK } from "../../../../sim/world/host/clock.ts";
 
-test("whenMonotonic() gives the first virtual time at which a drifting clock reaches a deadline", () => {
+test("whenMonotonic() gives the first virtual time at which a drifting clock reaches a deadline", async () => {
   const drifts = fc.integer({ min: -500_000, max: 500_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(drifts, fc.integer({ min: 1001, max: 10_000_000 }), (drift, deadline) => {
       const clock = new Clock({ ...STEADY_CLOCK, drift });
       const at = clock.whenMonotonic(deadline);

@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Agenda } from "../../../../sim/world/kernel/agenda.ts";
 
-test("events run in order of time, and in order of scheduling at equal times", () => {
-  fc.assert(
+test("events run in order of time, and in order of scheduling at equal times", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20), { maxLength: 200 }), (instants) => {
       const agenda = new Agenda();
       const happened: [number, number][] = [];
@@ -19,8 +19,8 @@ test("events run in order of time, and in order of scheduling at equal times", (
   );
 });
 
-test("an event scheduled by another event runs in time order, and never in the past", () => {
-  fc.assert(
+test("an event scheduled by another event runs in time order, and never in the past", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(9), fc.nat(3)), { minLength: 1, maxLength: 60 }), (steps) => {
       const agenda = new Agenda();
       let last = -1;
