@@ -1,4 +1,7 @@
-/** ASN.1 through node-forge, whose bytes are Latin-1 strings. Every function throws on malformed input. */
+/**
+ * ASN.1 through node-forge, whose bytes are Latin-1 strings. Every function throws on malformed input. Its version 2 calls
+ * `require("crypto")` as it loads, which fails in a bundle that is an ES module. So package.json has version 1.
+ */
 import type * as Forge from "node-forge";
 // @ts-expect-error Only the whole package has types, and it takes five times as long to load.
 import asn1Module from "node-forge/lib/asn1.js";
