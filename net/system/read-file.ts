@@ -49,9 +49,20 @@ export function readBounded(file: string | 0, bytesMax: number = SMALL_BYTES_MAX
 function readUpTo(fd: number, wanted: number): Buffer {
   const bytes = Buffer.allocUnsafe(wanted);
   let length = 0;
-  for (let count = 1; count > 0 && length < wanted; length += count)
-    count = fs.readSync(fd, bytes, length, wanted - length, null);
+  for (let count = 1; count > 0 && length < wanted; length += count) count = readOrWait(fd, bytes.subarray(length));
   return bytes.subarray(0, length);
+}
+
+/** Standard input does not block once any module has imported `node:process`. */
+function readOrWait(fd: number, bytes: Buffer): number {
+  for (;;) {
+    try {
+      return fs.readSync(fd, bytes, 0, bytes.length, null);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+    }
+  }
 }
 
 export function readTextFile(file: string, where?: string): string {

@@ -1,8 +1,10 @@
 /** No input makes V8 abort the process. The heap is small, so that the inputs can be. */
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, test } from "vitest";
 import { COMMAND } from "../support/project.ts";
 
@@ -88,6 +90,16 @@ test.each([
   ["rows", () => "0 :invoke :read\n0 :ok :read\n".repeat(3e5), "the heap is too small for this history"],
 ])("check: a history of too many %s is refused", (_, content, reason) => {
   expect(vivarium({ history: content() }, "check", "history")).toEqual([2, expect.stringContaining(reason)]);
+});
+
+test("check: waits for a program that writes its standard input slowly", async () => {
+  const child = spawn(process.execPath, [COMMAND, "check", "-"], { stdio: ["pipe", "ignore", "inherit"] });
+  const exited = once(child, "exit");
+  // The command has begun to read once it has taken more than a pipe holds.
+  await new Promise((resolve) => child.stdin.write(Buffer.alloc(MIB, " "), resolve));
+  await sleep(100);
+  child.stdin.end(sequential(1, write));
+  expect(await exited).toEqual([0, null]);
 });
 
 test("check: standard input and the initial state have the limit of a file", () => {
