@@ -38,13 +38,15 @@ test("spread on Windows: runs npx through the shell, and ends the other workers 
     `#!/bin/sh
     for command; do :; done
     case "$command $VIVARIUM_SHARD" in
-      *taskkill*) kill -9 "$(echo "$command" | tr -cd 0-9)" ;;
+      *taskkill*) kill -9 "$(echo "$command" | sed 's/.*PID//' | tr -cd 0-9)" ;;
       *1/2) echo "$command"; exit 3 ;;
       *) exec sleep 100 ;;
     esac`,
   );
   fs.chmodSync(shell, 0o755);
-  const run = start(["spread", "--workers", "2", "npx", "vitest", "a & b"], { comspec: shell });
+  for (const name of ["npx.cmd", "taskkill.cmd"]) site.write(name, "");
+  const env = { comspec: shell, PATHEXT: ".cmd", PATH: site.root + path.delimiter + process.env["PATH"] };
+  const run = start(["spread", "--workers", "2", "npx", "vitest", "a & b"], env);
   expect(await run.ended).toBe(3);
-  expect(run.output).toMatch(/^"+npx"? \^"vitest\^" \^"a\^ \^&\^ b\^""\n$/);
+  expect(run.output).toBe(`""${site.path("npx.cmd")}" "vitest" "a & b""\n`);
 });

@@ -35,7 +35,7 @@ export interface Result {
 }
 
 // Vitest's own workers load each file anew, which takes seconds. This is what `expect` and `vi` need of such a worker.
-Object.assign(globalThis, { __vitest_worker__: { config: {} } });
+Object.assign(globalThis, { __vitest_worker__: { config: {}, ctx: {} } });
 let testFile = "";
 expect.extend({
   toMatchFileSnapshot: (text: string, name: string) => ({
