@@ -19,6 +19,9 @@ import { observeNodeAssert } from "./runners/node-assert.ts";
 
 if ("bun" in process.versions)
   throw new Error("vivarium/testing patches Node's own modules: run these tests with Node, not Bun");
+const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
+if (major < 26 || (major === 26 && minor < 1))
+  throw new Error(`vivarium/testing needs Node 26.1 or newer, and this is ${process.versions.node}`);
 observeNodeAssert();
 installGlobals();
 installBuiltins();

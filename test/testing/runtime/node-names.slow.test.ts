@@ -51,3 +51,9 @@ test("no name is in two classes", () => {
   const known = classified(TABLE);
   expect(known.filter((entry, i) => known.indexOf(entry) !== i)).toEqual([]);
 });
+
+test.each(["24.11.0", "26.0.0"])("the kit refuses Node %s, and names the release that it needs", (version) => {
+  const register = new URL("../../../dist/testing/register.js", import.meta.url).href;
+  const code = `Object.defineProperty(process.versions, "node", { value: "${version}" }); import(${JSON.stringify(register)});`;
+  expect(runNode(["-e", code]).stderr).toContain(`needs Node 26.1 or newer, and this is ${version}`);
+});
