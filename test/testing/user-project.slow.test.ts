@@ -56,7 +56,7 @@ fullTest.each(
     });
     jest.mock("./stubbed.cjs");
     test("a mock that cannot apply is named", async () => {
-      expect((await once("./requires.cjs")).warnings.join()).toContain("stubbed.cjs, but");
+      await expect(once("./requires.cjs")).rejects.toThrow("stubbed.cjs, but");
     });
     test("a service runs in a simulation", () => simulate({ runs: 2, faults: [] }, async (world) => {
       await world.process("api", "./api.cjs", { env: { ROLE: "api" } }).done;
