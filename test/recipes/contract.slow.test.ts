@@ -218,7 +218,10 @@ interface Disturbance {
 async function run(name: string, seed: number, nth: number, [what, { loses, ends }]: [string, Disturbance]) {
   const result = { requests: 0, closes: false };
   using listened = vi.spyOn(AbortSignal.prototype, "addEventListener");
-  await simulate({ name: `${name} ${nth}`, runs: 1, seed, faults: [], faultPeriod: 20_000 }, async (world) => {
+  // For the assertions on a closed recipe, which are caught below.
+  const intended = ends === "close" ? ["dropped-assertion"] : [];
+  const settings = { name: `${name} ${nth}`, runs: 1, seed, faults: [], faultPeriod: 20_000, intended };
+  await simulate(settings, async (world) => {
     await world.process("ann", async ({ connect, sleep }) => {
       const [zk, other] = [await connect({ hosts: "server1,server2" }), await connect({ hosts: "server3" })];
       const [controller, background] = [new AbortController(), [] as Promise<unknown>[]];
