@@ -1,5 +1,7 @@
 /** Configures and starts an ensemble of real server processes, with all their traffic going through the fault proxy. */
+import type { Millis } from "../core/actor.ts";
 import type { Micros } from "../sim/base/time.ts";
+import { timeoutsOf } from "../sim/scenario/bounds.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
 import type { ProxyOptions } from "./proxy/fault-proxy.ts";
@@ -32,6 +34,8 @@ export class RealEnsemble {
   readonly network: FaultProxy;
   readonly events: ServerEvents;
   readonly world: RealWorld;
+  /** How long a server may wait for a leader that is gone, and then for followers that have elected another. */
+  readonly timeouts: Millis;
   readonly #voters: number;
   readonly #launch: Launch;
   readonly #likeApache: boolean;
@@ -51,6 +55,7 @@ export class RealEnsemble {
     this.#launch = launch;
     this.#likeApache = likeApache;
     this.names = serversOf(scenario);
+    this.timeouts = timeoutsOf(scenario);
     this.#voters = scenario.voters;
     this.network = new FaultProxy(scenario.seed, proxyOptions);
     this.events = new ServerEvents(this.names, failed);

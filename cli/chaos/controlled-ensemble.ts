@@ -19,7 +19,7 @@ import type { EnsembleOptions } from "../ensemble-options.ts";
 import { controlRoutes } from "../../real/chaos/control-routes.ts";
 import { serveControl } from "../../real/chaos/control-server.ts";
 import { Sections } from "../../real/chaos/sections.ts";
-import { START_MS, waitFor } from "../../real/chaos/wait.ts";
+import { electionLimitOf, waitFor } from "../../real/chaos/wait.ts";
 import type { OutputKind } from "../../net/system/output-file.ts";
 import { requireOwnFile } from "../../real/servers/layout.ts";
 import { escapeLine } from "../../core/base/printable.ts";
@@ -81,9 +81,10 @@ export async function runControlled(options: EnsembleOptions, print: Print): Pro
         ExitCode.invocation,
       );
     const hosts = injector.clients.get(await injector.addClient(locals.map(({ proxyPort }) => proxyPort!)));
+    const limit = electionLimitOf(ensemble);
     await ensemble.start(async (message, condition) => {
-      if (!(await waitFor(condition, START_MS, signal)))
-        throw new StartError(`${message} after ${START_MS} ms`, ExitCode.unexpected);
+      if (!(await waitFor(condition, limit, signal)))
+        throw new StartError(`${message} after ${limit} ms`, ExitCode.unexpected);
     });
     const { url, token } = control;
     // Fixtures wait for this file, so it must appear complete.

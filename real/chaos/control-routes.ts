@@ -14,7 +14,7 @@ import type { Routes } from "./control-server.ts";
 import { RequestError } from "./control-server.ts";
 import { CLIENTS_MAX } from "./schedule.ts";
 import type { Sections } from "./sections.ts";
-import { START_MS, waitFor } from "./wait.ts";
+import { electionLimitOf, waitFor } from "./wait.ts";
 
 const HOLDERS_MAX = 1000;
 const SECTION = v.pipe(text, v.regex(/^\P{Cc}{1,200}$/u, "expected 1 to 200 printable characters"));
@@ -24,6 +24,7 @@ const SESSION = v.pipe(v.string(AS_TEXT), v.regex(/^(0x[\da-f]{1,16}|\d{1,20})$/
 /** `signal` ends the requests that are waiting. */
 export function controlRoutes(injector: Injector, sections: Sections, signal: AbortSignal): Routes {
   const { events, world } = injector.ensemble;
+  const electionLimit = electionLimitOf(injector.ensemble);
   const client = v.lazy(() => oneOf(injector.hosts.clients));
   return {
     "GET /state": () => stateOf(injector, sections),
@@ -49,7 +50,7 @@ export function controlRoutes(injector: Injector, sections: Sections, signal: Ab
           : injector.sessionsOf(wanted.client);
       if (sessions.length === 0) throw new RequestError(409, `no open session for ${wanted.client ?? wanted.session}`);
       for (const session of sessions) injector.expire(session);
-      const within = Math.max(...sessions.map(({ timeout }) => timeout)) + START_MS;
+      const within = Math.max(...sessions.map(({ timeout }) => timeout)) + electionLimit;
       if (!(await waitFor(() => !sessions.some(({ id }) => injector.sessions.isExpiring(id)), within, signal)))
         throw new RequestError(504, `not expired within ${within} ms; sessions expire only while there is a leader`);
       if (!sessions.every(({ id }) => events.isClosed(id)))
@@ -62,12 +63,12 @@ export function controlRoutes(injector: Injector, sections: Sections, signal: Ab
       if (
         await waitFor(
           () => world.servers.every(({ running, stopping }) => running && !stopping) && events.allFollowLeader,
-          START_MS,
+          electionLimit,
           signal,
         )
       )
         return { leader: events.leader };
-      throw new RequestError(504, `not all servers follow one leader after ${START_MS} ms`);
+      throw new RequestError(504, `not all servers follow one leader after ${electionLimit} ms`);
     },
     "POST /enter"(body) {
       const entry = parse(exactly({ client, section: SECTION, limit: v.optional(count, 1) }), body);

@@ -14,7 +14,7 @@ import { numbered } from "./schedule.ts";
 import type { Sections } from "./sections.ts";
 import { tickOf } from "./servers.ts";
 import { tailOf } from "./trace.ts";
-import { START_MS, waitFor } from "./wait.ts";
+import { electionLimitOf, waitFor } from "./wait.ts";
 import type { Workload } from "./workload.ts";
 import { HOSTS_PLACEHOLDER, inShell } from "./workload.ts";
 
@@ -107,8 +107,9 @@ export class Phases {
     }
     injector.heal();
     const isUp = (): boolean => ensemble.world.servers.every(({ running, stopping }) => running && !stopping);
-    if (!(await waitFor(() => isUp() && ensemble.events.allFollowLeader, START_MS, signal)))
-      throw new Refusal(`not all servers follow one leader ${START_MS} ms after the faults were healed`);
+    const limit = electionLimitOf(ensemble);
+    if (!(await waitFor(() => isUp() && ensemble.events.allFollowLeader, limit, signal)))
+      throw new Refusal(`not all servers follow one leader ${limit} ms after the faults were healed`);
     const isLate = after(RECONNECT_WITHIN);
     const isBack = (name: string): boolean =>
       !sessions.connected.has(name) || sessions.attached.some(({ client }) => client === name);

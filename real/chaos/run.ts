@@ -41,7 +41,7 @@ import { spreadOverFollowers } from "./spread.ts";
 import { StepLog } from "./steps.ts";
 import type { Rendered } from "./trace.ts";
 import { Trace } from "./trace.ts";
-import { START_MS, waitFor } from "./wait.ts";
+import { electionLimitOf, waitFor } from "./wait.ts";
 import { Watches } from "./watches.ts";
 import type { Workload } from "./workload.ts";
 import { checkServerConfig, commandsOf } from "./workload.ts";
@@ -254,8 +254,9 @@ class Run {
     const [injector, commands, schedule] = [this.#injector, this.#commands, this.#schedule];
     this.#servers = await this.#ensemble.layOut(this.#directory, this.#setup.lines);
     checkServerConfig(this.#servers[0]!.configFile);
+    const limit = electionLimitOf(this.#ensemble);
     await this.#ensemble.start(async (message, condition) => {
-      if (!(await waitFor(condition, START_MS, this.#signal))) throw new Refusal(`${message} after ${START_MS} ms`);
+      if (!(await waitFor(condition, limit, this.#signal))) throw new Refusal(`${message} after ${limit} ms`);
     });
     if (schedule.apache) this.#commits = new CommitReader(this.#ensemble);
     this.#control = await serveControl(controlRoutes(injector, this.#sections, this.#signal));

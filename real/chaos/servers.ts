@@ -25,6 +25,8 @@ export interface ServerSetup {
 const TICKS_PER_SESSION = 10;
 /** In session timeouts. It is the ratio of Apache's sample zoo.cfg to the shortest session that it grants. */
 export const APACHE_SYNC_LIMIT = 2.5;
+/** That of the same sample. After a split election, the server that has elected itself waits so long. */
+const INIT_LIMIT_MAX: Millis = 20_000;
 /** An expiry can be 1.5 ticks late, and must still fall within a fault of 1.5 session timeouts. */
 export const APACHE_SESSION_MIN: Millis = 4 * APACHE_TICK_MIN;
 
@@ -39,8 +41,9 @@ export function scenarioOf(settings: Settings, set: readonly string[] = []): Sce
   const tickTime = tickOf(settings);
   const config = { tickTime, minSessionTimeout: sessionTimeout, maxSessionTimeout: sessionTimeout };
   const ticks = Math.ceil((APACHE_SYNC_LIMIT * sessionTimeout) / tickTime);
+  const initTicks = Math.min(2 * ticks, Math.ceil(INIT_LIMIT_MAX / tickTime));
   // A server prefers the scenario's settings to those of its zoo.cfg.
-  const [syncLimit = ticks, initLimit = 2 * ticks] = [numberIn(set, "syncLimit"), numberIn(set, "initLimit")];
+  const [syncLimit = ticks, initLimit = initTicks] = [numberIn(set, "syncLimit"), numberIn(set, "initLimit")];
   const limits = target === "apache" && { ensemble: { syncLimit, initLimit } };
   const adapted = withDefaults(scenario({ name: "chaos", seed, voters: servers, config, ...limits }));
   // These servers keep their own default, or the value of a `--set`.

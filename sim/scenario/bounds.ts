@@ -118,7 +118,7 @@ export function silenceLimitOf({ config, ensemble: { syncLimit = 5 } }: Scenario
 }
 
 /** `initLimit` plus `syncLimit`, as a time. */
-function timeoutsOf({ config, ensemble: { initLimit = 10, syncLimit = 5 } }: Scenario): Millis {
+export function timeoutsOf({ config, ensemble: { initLimit = 10, syncLimit = 5 } }: Scenario): Millis {
   return tickOf(config) * (initLimit + syncLimit);
 }
 

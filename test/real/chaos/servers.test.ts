@@ -2,6 +2,8 @@
 import { expect, test } from "vitest";
 import { DEFAULTS } from "../../../real/chaos/schedule.ts";
 import { scenarioOf, serverSetupOf } from "../../../real/chaos/servers.ts";
+import { electionLimitOf } from "../../../real/chaos/wait.ts";
+import { RealEnsemble } from "../../../real/ensemble.ts";
 
 test.each([
   { target: "vivarium", sessionTimeout: 2000, tickTime: 200, syncLimit: undefined },
@@ -12,6 +14,17 @@ test.each([
   const { config, ensemble } = scenarioOf({ ...DEFAULTS, ...settings });
   expect([config.tickTime, ensemble.syncLimit]).toEqual([tickTime, syncLimit]);
 });
+
+test.each([2000, 20_000, 60_000])(
+  "with sessions of %i ms, chaos outlasts a split election, which is short",
+  (sessionTimeout) => {
+    const scenario = scenarioOf({ ...DEFAULTS, target: "apache", sessionTimeout });
+    const { config, ensemble } = scenario;
+    expect(ensemble.initLimit * config.tickTime).toBeLessThan(20_000 + config.tickTime);
+    const timeouts = (ensemble.initLimit + ensemble.syncLimit) * config.tickTime;
+    expect(electionLimitOf(new RealEnsemble(scenario, () => {}))).toBeGreaterThan(timeouts);
+  },
+);
 
 test("--set overrides Apache's limits", () => {
   const set = ["syncLimit=3", "zookeeper.syncLimit=7", "initLimit=9"];
