@@ -25,7 +25,7 @@ export interface ServerSetup {
 const TICKS_PER_SESSION = 10;
 /** In session timeouts. It is the ratio of Apache's sample zoo.cfg to the shortest session that it grants. */
 export const APACHE_SYNC_LIMIT = 2.5;
-/** That of the same sample. After a split election, the server that has elected itself waits so long. */
+/** As in Apache's sample zoo.cfg. After a split election, a leader without followers waits for `initLimit`. */
 const INIT_LIMIT_MAX: Millis = 20_000;
 /** An expiry can be 1.5 ticks late, and must still fall within a fault of 1.5 session timeouts. */
 export const APACHE_SESSION_MIN: Millis = 4 * APACHE_TICK_MIN;
