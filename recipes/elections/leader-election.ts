@@ -1,6 +1,7 @@
 import { candidatesAt } from "./candidates.ts";
 import { acquire } from "../locks/lock.ts";
 import type { Lock } from "../locks/lock.ts";
+import { revokeAfterFailure } from "../locks/run-with.ts";
 import type { AcquireOptions } from "../base/require.ts";
 import { removeOwnNode } from "../contention/own-node.ts";
 import type { NodeOptions } from "../contention/own-node.ts";
@@ -76,7 +77,8 @@ export class LeaderElection {
   /**
    * Calls `lead` when elected, then resigns and resolves with its result. `lead` may release the term early. If
    * leadership is lost, `term.signal` aborts, the outcome of `lead` is discarded, and it is called again in the next
-   * term. Rejects with what `lead` throws otherwise, or with the signal's reason on an abort before the election.
+   * term. Otherwise, if `lead` throws, `term.signal` aborts and this rejects with that error. It rejects with the signal's
+   * reason on an abort before the election.
    */
   async run<T>(lead: (term: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
     const signal = signalOf("LeaderElection.run", options);
@@ -96,7 +98,9 @@ export class LeaderElection {
           const result = await lead(term);
           if (!isLost(term)) return result;
         } catch (error) {
-          if (!isLost(term)) throw error;
+          if (isLost(term)) continue;
+          revokeAfterFailure(term);
+          throw error;
         } finally {
           await this.#resign(term, signal, report);
         }

@@ -1,6 +1,7 @@
 import { CANDIDATE_OPTIONS, LeaderElection } from "./leader-election.ts";
 import type { CandidateOptions } from "./leader-election.ts";
 import type { Lock } from "../locks/lock.ts";
+import { LostError } from "../locks/session-lease.ts";
 import type { AcquireOptions } from "../base/require.ts";
 import { callbackOf, signalOf } from "../base/require.ts";
 import type { Sessions } from "../sessions/sessions.ts";
@@ -13,9 +14,9 @@ import { requireOptionNames } from "../../core/client/errors.ts";
 /** Options of a {@link LeaderLatch}. */
 export interface LatchOptions extends CandidateOptions {
   /**
-   * Called with each term as it begins; `term.signal` aborts if leadership is lost. If it throws or rejects, `onError`
-   * receives the error and the term goes on. To resign, call `term.release()`. A rejection that the abort of
-   * `term.signal` has caused is no error.
+   * Called with each term as it begins; `term.signal` aborts if leadership is lost or the latch is closed. If it throws
+   * or rejects, `onError` receives the error and the term goes on. To resign, call `term.release()`. A rejection that the
+   * abort of `term.signal` has caused is no error.
    */
   readonly onElected?: ((term: Lock) => unknown) | undefined;
 }
@@ -67,9 +68,13 @@ export class LeaderLatch implements AsyncDisposable {
     return this.#election.candidates(options);
   }
 
-  /** Leaves the election. Resolves when the current term, if any, is released. */
+  /**
+   * Leaves the election. A current term's signal aborts at once, and this resolves when the term is released. It does
+   * not wait for `onElected`, so stop work that must end before the next term first.
+   */
   async close(options?: AcquireOptions): Promise<void> {
     this.#closing.abort(new Error("the latch is closed"));
+    this.#term?.revoke(new LostError(this.#term.path, "its latch is closed"));
     await unlessAborted(this.#running, closingSignalOf("LeaderLatch.close", options));
   }
 
@@ -81,6 +86,7 @@ export class LeaderLatch implements AsyncDisposable {
   async #run(sessions: Sessions, onElected: LatchOptions["onElected"], { onError, acl }: PolicyOptions): Promise<void> {
     const { signal } = this.#closing;
     const lead = async (term: Lock): Promise<void> => {
+      if (signal.aborted) return;
       this.#term = term;
       this.#elected.notify();
       this.#elected = new Signal();
@@ -89,7 +95,7 @@ export class LeaderLatch implements AsyncDisposable {
       if (onError === undefined) notify();
       else callSafely(onError, notify);
       await term.ended({ signal }).catch(() => {});
-      if (term.signal.aborted) await new Promise((resolve) => setTimeout(resolve, RELEASE_DELAY));
+      if (term.signal.aborted && !signal.aborted) await new Promise((resolve) => setTimeout(resolve, RELEASE_DELAY));
     };
     let hasEnded = false;
     const report = (error: unknown): boolean => {

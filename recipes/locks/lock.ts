@@ -56,8 +56,9 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Aborts with a {@link LostError} when the lock is lost, before another client can acquire it. If another client
-   * deletes the node, it aborts soon afterwards. `release` does not abort it.
+   * Aborts with a {@link LostError} however the lock ends, except by `release`, and before another client can acquire
+   * it. If another client deletes the node, it aborts soon afterwards. `run` calls `release` when its function returns.
+   * If that function throws, the signal aborts first, because other tasks that it has started may still be working.
    */
   get signal(): AbortSignal {
     return this.#lost.signal;
@@ -71,6 +72,14 @@ export class Lock implements AsyncDisposable {
   /** Resolves when the lock is released or lost. Rejects with the signal's reason. */
   async ended(options?: AcquireOptions): Promise<void> {
     await this.#ended.wait(signalOf("Lock.ended", options));
+  }
+
+  /** @internal Tells the holder to stop, when a recipe ends the lock. The node stays until `release`. */
+  revoke(reason: unknown): void {
+    if (!this.held) return;
+    this.#lease.drop(this.path);
+    this.#lost.abort(reason);
+    this.#ended.notify();
   }
 
   /**
