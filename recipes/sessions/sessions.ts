@@ -2,14 +2,15 @@ import { closingSignalOf } from "../../core/client/aborting.ts";
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
 import { isFinal } from "../../core/client/events.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
-import type { Credentials, ZooKeeper } from "../../core/client/index.ts";
+import type { ClientState, Credentials, ZooKeeper } from "../../core/client/index.ts";
 import { isConnectionLost, requireOptionNames } from "../../core/client/errors.ts";
 import { OPENER, withOpener } from "../../core/client/opener.ts";
 import type { Attempts } from "../../core/client/opener.ts";
 import { warnOnce } from "../../core/client/options.ts";
 import { catchUp, refusalsOf } from "./data-loss.ts";
-import { ErrorPolicy, PAUSE } from "./error-policy.ts";
+import { callSafely, ErrorPolicy, PAUSE } from "./error-policy.ts";
 import { Outages } from "./outages.ts";
+import { Broadcast } from "../base/broadcast.ts";
 import { callbackOf, lenientSignalOf, requireFunction } from "../base/require.ts";
 import type { AcquireOptions } from "../base/require.ts";
 import { throwIfAborted, unlessAborted } from "../base/waiting.ts";
@@ -31,7 +32,7 @@ export type OpenSession<Bytes extends Uint8Array = Uint8Array> = (carried: Carri
 export interface SessionsOptions {
   /**
    * Receives what `open` throws or rejects with, after which the recipes try again. It also receives a `CONNECTIONLOSS`
-   * with the causes each time that no server could be reached.
+   * with the causes each time that no server could be reached, and what a listener of `onState` throws.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -71,6 +72,9 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   readonly #closing: AbortController = new AbortController();
   /** Stops listening to the newest client. */
   #unsubscribe: (() => void) | undefined;
+  readonly #onError: SessionsOptions["onError"];
+  readonly #states: Broadcast<ClientState> = new Broadcast();
+  #announced: ClientState = "connecting";
   /** @internal */
   readonly outages: Outages = new Outages();
   /** @internal */
@@ -81,12 +85,14 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
     requireOptionNames("Sessions", options, { onError: true });
     requireFunction("Sessions", open);
     const onError = callbackOf("Sessions", options, "onError");
+    this.#onError = onError;
     this.errors = new ErrorPolicy(onError);
     const unsubscribe = this.outages.subscribe(onError);
     const onClosing = (): void => {
       unsubscribe();
       this.errors.endPause();
       this.#unsubscribe?.();
+      this.#announce("closed");
     };
     this.#closing.signal.addEventListener("abort", onClosing, { once: true });
     this.#open = open;
@@ -100,6 +106,28 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   /** @internal Whether `current` would resolve at once. */
   get isOpen(): boolean {
     return this.#client !== undefined && !isFinal(this.#client.state);
+  }
+
+  /**
+   * The state of the current session's client, for a health check. It is `connecting` before the first session and
+   * between sessions, and `closed` once this object is closed.
+   *
+   * Reading it opens no session: only `current` and the recipes do. A silent partition shows after two thirds of the
+   * session timeout. `connected` does not prove that a lock is held, so read `held` for that.
+   */
+  get state(): ClientState {
+    if (this.closed) return "closed";
+    return this.#client?.over === false ? this.#client.state : "connecting";
+  }
+
+  /**
+   * Calls `listener` with each new `state`, across sessions, in the async context of this call. If a session ends as
+   * `expired` or `authFailed`, the listener receives that before `connecting`. Only `closed` is final. Returns a function
+   * that unsubscribes.
+   */
+  onState(listener: (state: ClientState) => unknown): () => void {
+    requireFunction("Sessions.onState", listener);
+    return this.#states.subscribe((state) => callSafely(this.#onError, () => listener(state)));
   }
 
   /** Whether `close` was called, or the only client was closed. */
@@ -210,12 +238,26 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
     zk.connected().catch((error: unknown) => isZooKeeperError(error) || (this.#lastingFailure = error));
     // A zxid that the application has chosen stays.
     const isRefused = attempts && zk.lastZxidSeen === this.#carried.lastZxidSeen ? refusalsOf(attempts) : undefined;
-    this.#unsubscribe = zk.onUnreachable((error) => {
-      this.outages.report(error);
-      if (isRefused?.() !== true) return;
-      this.#isAfresh = true;
-      attempts!.forgetZxid();
-    });
+    const subscriptions = [
+      zk.onUnreachable((error) => {
+        this.outages.report(error);
+        if (isRefused?.() !== true) return;
+        this.#isAfresh = true;
+        attempts!.forgetZxid();
+      }),
+      zk.onState((state) => {
+        if (zk !== this.#client) return;
+        if (isFinal(state)) this.#leave(this.#client);
+        else this.#announce(state);
+      }),
+    ];
+    this.#unsubscribe = () => subscriptions.forEach((unsubscribe) => unsubscribe());
+  }
+
+  #announce(state: ClientState): void {
+    if (state === this.#announced || this.#announced === "closed") return;
+    this.#announced = state;
+    this.#states.emit(state);
   }
 
   /** Closes a client that no recipe has used. Without a connection it has no session to wait for. */
@@ -248,11 +290,14 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
     this.#adopt(zk);
     this.#client = zk;
     if (this.closed) void zk.close();
+    this.#announce(this.state);
     return zk;
   }
 
   /** Forgets a client whose session is over, and keeps what the next session needs. */
   #leave(zk: ZooKeeper<Bytes>): void {
+    if (zk.state !== "closed") this.#announce(zk.state);
+    this.#announce("connecting");
     this.#last = zk;
     this.#credentials = zk.addedAuth();
     this.#client = undefined;
