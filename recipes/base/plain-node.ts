@@ -1,6 +1,6 @@
 /** Helpers for persistent nodes. */
 import { isZooKeeperError } from "../../core/client/index.ts";
-import type { Acl, Data, NodeData, Stat, ZooKeeper } from "../../core/client/index.ts";
+import type { Acl, Data, NodeData, Stat, WatchListener, ZooKeeper } from "../../core/client/index.ts";
 import { retry } from "./retry.ts";
 import { withParents } from "./parents.ts";
 
@@ -30,7 +30,7 @@ export async function readCurrent<Bytes extends Uint8Array>(
 }
 
 /** As {@link readCurrent}. null when there is no such node. */
-export async function existsCurrent(zk: ZooKeeper, path: string, watch?: () => void): Promise<Stat | null> {
+export async function existsCurrent(zk: ZooKeeper, path: string, watch?: WatchListener): Promise<Stat | null> {
   const [, stat] = await retry(() => Promise.all([zk.sync(path), zk.exists(path, { watch })]));
   return stat;
 }

@@ -47,8 +47,9 @@ const HEARTBEAT = 1 / 6;
 const RETRY = 1 / 48;
 /** After a long silence: the time until the leader has certainly heard from the client. */
 const AFTER_SILENCE = 1 / 3;
-/** Nodes per heartbeat, to stay below the request size limit. The rest go in the next. */
+/** Nodes per heartbeat, and characters of their paths, to stay below the request size limit. The rest go in the next. */
 const CHECKS_MAX = 500;
+const CHARACTERS_MAX = 100_000;
 /** After a reconnection, the lease must not run out while the application's calls are retried. */
 const CHECK_OPTIONS = { retry: false, [AHEAD]: true };
 
@@ -96,6 +97,25 @@ export class SessionLease {
     return true;
   }
 
+  /** Whether a transaction that was sent at this instant, and was committed, proves that the session lives now. */
+  isProvenBy(sentAt: Instant): boolean {
+    return !this.#zk.over && since(sentAt) / this.#zk.sessionTimeout < LEASE && this.#unheardAt(sentAt) <= 0;
+  }
+
+  /** Asks a quorum whether the session lives and the node exists. Resolves with when it asked, or undefined if not. */
+  async prove(path: string): Promise<Instant | undefined> {
+    await this.#untilHeard();
+    return retry(async () => {
+      const sentAt = now();
+      // The leader checks the session before the ACL, which may forbid reads.
+      const exists = await this.#check([path]).catch((error: unknown) => {
+        if (!isZooKeeperError(error, "NOAUTH")) throw error;
+        return true;
+      });
+      return exists ? sentAt : undefined;
+    });
+  }
+
   drop(path: string): void {
     this.#held.delete(path);
     if (this.#held.size > 0) return;
@@ -133,7 +153,8 @@ export class SessionLease {
   async #heartbeat(): Promise<void> {
     this.#inFlight = true;
     this.#arm(LEASE);
-    const paths = [...this.#held.keys()].slice(0, CHECKS_MAX);
+    const paths = this.#nextToCheck();
+    const share = paths.length / this.#held.size;
     const sentAt = now();
     let next: number;
     try {
@@ -141,13 +162,24 @@ export class SessionLease {
       if (!(await this.#check(paths))) this.#loseMissing(paths).catch(() => {});
       for (const path of paths) this.#moveToEnd(path);
       // Check every node once per heartbeat interval, however many there are.
-      next = HEARTBEAT * Math.min(CHECKS_MAX / this.#held.size, 1) - since(sentAt) / this.#zk.sessionTimeout;
+      next = HEARTBEAT * share - since(sentAt) / this.#zk.sessionTimeout;
     } catch (error) {
       // Without a connection, the next request waits in the client.
       next = isConnectionLost(error) ? 0 : RETRY;
     }
     this.#inFlight = false;
     this.#arm(next);
+  }
+
+  #nextToCheck(): string[] {
+    const paths: string[] = [];
+    let characters = 0;
+    for (const path of this.#held.keys()) {
+      characters += path.length;
+      if (paths.length === CHECKS_MAX || (paths.length > 0 && characters > CHARACTERS_MAX)) break;
+      paths.push(path);
+    }
+    return paths;
   }
 
   /** Whether all nodes exist. A quorum confirms either answer. */

@@ -76,10 +76,12 @@ export class GroupMember<Bytes extends Uint8Array = Uint8Array> implements Async
     return new Map(this.#members).set(this.id, asRead(this.#sessions.newest, operations.bytesOf(this.#node.data)!));
   }
 
-  /** Resolves when this member's node exists and the others are cached. Rejects with the signal's reason. */
+  /** Resolves when the others are cached, and this member's node exists. Waits and rejects as {@link PersistentNode.ready}. */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf("GroupMember.ready", options);
     await Promise.all([this.#node.ready({ signal }), this.#cache.ready({ signal })]);
+    // The node may have gone while the cache loaded.
+    await this.#node.ready({ signal });
     this.#reporter.flush();
   }
 

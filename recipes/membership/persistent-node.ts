@@ -1,11 +1,14 @@
 import { closingSignalOf } from "../../core/client/aborting.ts";
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
-import type { Acl, Data, Stat, ZooKeeper } from "../../core/client/index.ts";
+import type { Acl, Data, Stat, WatchEvent, ZooKeeper } from "../../core/client/index.ts";
 import { retry, isRetryable, isUnanswered } from "../base/retry.ts";
+import { now } from "../base/instants.ts";
+import type { Instant } from "../base/instants.ts";
 import type { AcquireOptions } from "../base/require.ts";
 import { FencedWrites } from "../late-writes/fenced-writes.ts";
 import { claimName, LateNamedNode, releaseName } from "../late-writes/late-named-node.ts";
+import { SessionLease } from "../locks/session-lease.ts";
 import { existsCurrent } from "../base/plain-node.ts";
 import { callbackOf, lenientSignalOf, signalOf } from "../base/require.ts";
 import { acrossSessions } from "../sessions/sessions.ts";
@@ -64,6 +67,10 @@ export class PersistentNode implements AsyncDisposable {
   #written: Version | undefined;
   /** A zxid by which that was written. */
   #writtenBy = 0;
+  /** When the latest committed transaction on the node was sent. */
+  #provenAt: Instant | undefined;
+  /** Whether `ready` waits for a newer one. */
+  #needsProof = false;
   /** The latest client, with which this object has claimed the name. */
   #client: ZooKeeper | undefined;
   /** Ends the task's wait. This is smaller than a wait with a signal, and a process may have thousands of nodes. */
@@ -94,17 +101,24 @@ export class PersistentNode implements AsyncDisposable {
     return this.#wanted.latest.data;
   }
 
-  /** Resolves when the node exists with the newest data. Rejects with the signal's reason, and after `close`. */
+  /**
+   * Resolves when the node exists with the newest data. Rejects with the signal's reason, and after `close`.
+   *
+   * It waits while the client is disconnected, and asks a quorum unless one has just confirmed the session, as a lock does.
+   * If another client deletes the node, it can resolve until the watch has reported that.
+   */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf("PersistentNode.ready", options);
-    while (this.#written !== this.#wanted.latest) {
+    while (!this.#isPresent) {
       if (this.#wanted.isRefused) throw this.#wanted.refusal!.error;
+      this.#needsProof = this.#written === this.#wanted.latest;
+      if (this.#needsProof) this.#wake?.();
       await this.#keepAlive.changed(signal);
     }
   }
 
   /**
-   * Replaces the data. Resolves and rejects as `ready`; after an abort the data is still written. Rejects with
+   * Replaces the data. Resolves when it is written, and rejects as `ready`; after an abort the data is still written. Rejects with
    * `BADARGUMENTS` if the data has the wrong type or is too long, and the node keeps its earlier data.
    */
   async setData(data: Data, options?: AcquireOptions): Promise<void> {
@@ -138,6 +152,11 @@ export class PersistentNode implements AsyncDisposable {
     return this.close();
   }
 
+  get #isPresent(): boolean {
+    if (this.#written !== this.#wanted.latest || this.#keepAlive.closed || this.#sessions.closed) return false;
+    return this.#client!.state === "connected" && SessionLease.of(this.#client!).isProvenBy(this.#provenAt!);
+  }
+
   get #writes(): FencedWrites {
     return new FencedWrites(this.#sessions, this.path);
   }
@@ -159,7 +178,8 @@ export class PersistentNode implements AsyncDisposable {
   }
 
   async #keep(zk: ZooKeeper, signal: AbortSignalLike): Promise<void> {
-    const changed = (): void => {
+    const changed = ({ type }: WatchEvent): void => {
+      if (type === "nodeDeleted") this.#written = undefined;
       this.#hasChanged = true;
       this.#wake?.();
     };
@@ -188,12 +208,15 @@ export class PersistentNode implements AsyncDisposable {
             `The ephemeral node ${this.path} cannot be created while a persistent node has that name. The recipe waits.`,
           );
         const isOwn = stat.ephemeralOwner === zk.session.id;
-        // The node was deleted, and a late create has brought older data.
-        if (isOwn && stat.czxid > this.#writtenBy) this.#written = undefined;
+        // The node was deleted. Then another session has taken its name, or a late create has brought older data.
+        if (!isOwn || stat.czxid > this.#writtenBy) this.#written = undefined;
         // While another session owns the name, `setData` is ignored until the watch fires.
         const isDue = (): boolean => isOwn && this.#written !== this.#wanted.latest;
         if (isDue() && !(await this.#write(zk, stat, signal))) continue;
-        while (!this.#hasChanged && !isDue() && !signal.aborted) await new Promise<void>((wake) => (this.#wake = wake));
+        while (!this.#hasChanged && !isDue() && !signal.aborted) {
+          if (this.#needsProof) await this.#prove(zk, signal);
+          else await new Promise<void>((wake) => (this.#wake = wake));
+        }
         throwIfAborted(signal);
       }
     } finally {
@@ -206,6 +229,13 @@ export class PersistentNode implements AsyncDisposable {
     }
   }
 
+  async #prove(zk: ZooKeeper, signal: AbortSignalLike): Promise<void> {
+    this.#provenAt = await unlessAborted(SessionLease.of(zk).prove(this.path), signal);
+    this.#needsProof = false;
+    if (this.#provenAt === undefined) this.#written = undefined;
+    this.#keepAlive.notify();
+  }
+
   /** After false, the caller reads the node again to learn the outcome. */
   async #create(zk: ZooKeeper, replaced: Stat | null, signal: AbortSignalLike): Promise<boolean> {
     const replace = replaced !== null;
@@ -214,6 +244,7 @@ export class PersistentNode implements AsyncDisposable {
     const slots = replace ? undefined : CREATES.get(zk)!;
     if (slots !== undefined) await slots.enter(undefined);
     const wanted = this.#wanted.latest;
+    const sentAt = now();
     try {
       throwIfAborted(signal);
       await this.#writes.create(zk, wanted.data, this.#acl, replaced);
@@ -226,7 +257,7 @@ export class PersistentNode implements AsyncDisposable {
     } finally {
       slots?.leave();
     }
-    await this.#wrote(zk, wanted, signal);
+    await this.#wrote(zk, wanted, sentAt, signal);
     return true;
   }
 
@@ -262,6 +293,7 @@ export class PersistentNode implements AsyncDisposable {
   /** Resolves with false when the node is gone or has changed, the reply is lost, or the data is too long. */
   async #write(zk: ZooKeeper, stat: Stat, signal: AbortSignalLike): Promise<boolean> {
     const wanted = this.#wanted.latest;
+    const sentAt = now();
     try {
       await this.#versioned(stat, (version) => this.#writes.setData(zk, wanted.data, version));
     } catch (error) {
@@ -270,7 +302,7 @@ export class PersistentNode implements AsyncDisposable {
       if (await isRetryable(error)) return false;
       throw error;
     }
-    await this.#wrote(zk, wanted, signal);
+    await this.#wrote(zk, wanted, sentAt, signal);
     return true;
   }
 
@@ -299,8 +331,9 @@ export class PersistentNode implements AsyncDisposable {
     return true;
   }
 
-  async #wrote(zk: ZooKeeper, wanted: Version, signal: AbortSignalLike): Promise<void> {
+  async #wrote(zk: ZooKeeper, wanted: Version, sentAt: Instant, signal: AbortSignalLike): Promise<void> {
     wanted.shorter = undefined;
+    this.#provenAt = sentAt;
     this.#writtenBy = zk.lastZxidSeen;
     const cached = untilCached(zk, this.path);
     if (cached !== undefined) {

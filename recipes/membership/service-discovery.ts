@@ -78,7 +78,7 @@ export class RegisteredService implements AsyncDisposable {
     });
   }
 
-  /** Resolves when the instance's node exists. Rejects with the signal's reason. */
+  /** Resolves when the instance's node exists. Waits and rejects as {@link PersistentNode.ready}. */
   ready(options?: AcquireOptions): Promise<void> {
     return this.#node.ready(options);
   }
