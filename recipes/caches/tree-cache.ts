@@ -12,6 +12,7 @@ import type { Sessions } from "../sessions/sessions.ts";
 import { callSafely } from "../sessions/error-policy.ts";
 import { KeepAlive } from "../sessions/keep-alive.ts";
 import type { KeepAliveOptions } from "../sessions/keep-alive.ts";
+import { PacedReads, readChildren, readData } from "../sessions/paced-reads.ts";
 import { Signal, unlessAborted } from "../base/waiting.ts";
 import { requirePath } from "../../core/client/paths.ts";
 import { requireOptionNames } from "../../core/client/errors.ts";
@@ -25,6 +26,8 @@ export interface TreeCacheOptions<Bytes extends Uint8Array = Uint8Array> extends
 
 /** Nodes that are read at the same time. */
 const READS_MAX = 128;
+/** The same for paced reads, which take two round trips. */
+const PACED_READS_MAX = 512;
 
 /** Paths to read: whole subtrees, and single nodes. */
 interface PendingReads {
@@ -57,6 +60,8 @@ export function untilCached(zk: ZooKeeper, path: string): Promise<unknown> | und
  * watch. It may lag and skip states, but a node never goes back to an older one. It reads everything again after a
  * reconnect, and keeps its contents while there is no session. It has each resolved change of a `PersistentNode` on the
  * same `Sessions`.
+ *
+ * Once its session has asked for a lock, the cache paces its reads, so that the lock's heartbeats are not delayed.
  */
 export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
   /** The root of the cached subtree. */
@@ -172,9 +177,10 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
     const deep = trees.size > 0;
     const due = deep ? trees : nodes;
     const batch: string[] = [];
+    const readsMax = PacedReads.of(zk) === undefined ? READS_MAX : PACED_READS_MAX;
     for (const path of due) {
       due.delete(path);
-      if (batch.push(path) === READS_MAX) break;
+      if (batch.push(path) === readsMax) break;
     }
     if (!deep) pending.taken += batch.length;
     const reads = await Promise.all(batch.map((path) => read(zk, this.path, path, deep, signal)));
@@ -229,9 +235,10 @@ async function read<Bytes extends Uint8Array>(
   signal: AbortSignalLike,
 ): Promise<{ readonly node: NodeData<Bytes>; readonly names?: string[] } | undefined> {
   try {
-    const node = await retry(() => zk.getData(path, { signal }));
+    const node = await retry(() => readData(zk, path, { signal }));
     if (!deep) return { node };
-    return { node, names: node.stat.numChildren === 0 ? [] : await retry(() => zk.getChildren(path, { signal })) };
+    const { numChildren } = node.stat;
+    return { node, names: numChildren === 0 ? [] : await retry(() => readChildren(zk, path, numChildren, signal)) };
   } catch (error) {
     if (path === root && isZooKeeperError(error, "NOAUTH"))
       warnOnce(

@@ -8,6 +8,7 @@ import type { NodeOptions, OwnNode } from "../contention/own-node.ts";
 import { currentOwner } from "../base/instants.ts";
 import type { LockListener, NamedQueue } from "../../core/client/recipe-listener.ts";
 import { signalOf } from "../base/require.ts";
+import { PacedReads } from "../sessions/paced-reads.ts";
 import { LostError, SessionLease } from "./session-lease.ts";
 import { Signal, unlessAborted } from "../base/waiting.ts";
 import type { AcquireOptions } from "../base/require.ts";
@@ -146,6 +147,7 @@ export function contend(
   getsTurn: (own: OwnNode) => Promise<boolean>,
 ): Promise<Lock | undefined> {
   const { parent, prefix, parentMode, onWithdraw } = queue;
+  PacedReads.start(zk);
   const note = currentOwner()?.recorder?.onContend(zk.chroot, queue);
   let removed: Promise<void> | undefined;
   const attempt = async (): Promise<Lock | undefined> => {

@@ -19,6 +19,7 @@ import type { Sessions } from "../sessions/sessions.ts";
 import { callSafely } from "../sessions/error-policy.ts";
 import { KeepAlive } from "../sessions/keep-alive.ts";
 import type { KeepAliveOptions } from "../sessions/keep-alive.ts";
+import { readData } from "../sessions/paced-reads.ts";
 import { Signal, unlessAborted } from "../base/waiting.ts";
 import { requirePath } from "../../core/client/paths.ts";
 import { badArguments, requireOptionNames } from "../../core/client/errors.ts";
@@ -144,7 +145,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     for (;;) {
       const wakeup = new Signal();
       try {
-        const node = await retry(() => zk.getData(this.path, { watch: wakeup.notify, signal }));
+        const node = await retry(() => readData(zk, this.path, { watch: wakeup.notify, signal }));
         if (this.#isNew(zk, node)) this.#see(zk, node);
         await wakeup.wait(signal);
       } catch (error) {
