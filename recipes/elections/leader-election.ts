@@ -1,4 +1,6 @@
-import { candidatesAt } from "./candidates.ts";
+import type { ZooKeeper } from "../../core/client/index.ts";
+import { candidatesAt, firstCandidate, nextFirstCandidate } from "./candidates.ts";
+import type { FirstCandidate, Leader } from "./candidates.ts";
 import { acquire } from "../locks/lock.ts";
 import type { Lock } from "../locks/lock.ts";
 import { revokeAfterFailure } from "../locks/run-with.ts";
@@ -83,9 +85,7 @@ export class LeaderElection {
   async run<T>(lead: (term: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
     const signal = signalOf("LeaderElection.run", options);
     requireFunction("LeaderElection.run", lead);
-    return await this.campaign(lead, signal, (error) =>
-      policyOf(this.#sessions).report(error, { onError: this.#onError }, true),
-    );
+    return await this.campaign(lead, signal, this.#reportToCaller);
   }
 
   /** @internal As `run`. `report` receives each error but those of `lead`. */
@@ -118,6 +118,45 @@ export class LeaderElection {
       return unlessAborted(listing, signal);
     });
   }
+
+  /**
+   * Yields the candidate that leads or is about to, or undefined if there is none: at once, and then after each change.
+   * It does not join the election. It also follows a path whose candidates are latches.
+   *
+   * It continues across sessions, and ends when `Sessions` is closed. It may skip leaders, and learns nothing while it has
+   * no connection. A leader that has died is first until its session expires. It rejects with the signal's reason, and
+   * handles errors as `run` does.
+   */
+  async *watchLeader(options?: AcquireOptions): AsyncGenerator<Leader | undefined, void> {
+    const signal = signalOf("watchLeader", options);
+    const queue = { parent: this.#path, prefixes: [...new Set([this.#prefix, "latch-"])] };
+    try {
+      let first = await this.#follow(signal, (zk) => firstCandidate(zk, queue));
+      for (;;) {
+        yield first && { id: first.id, token: first.token };
+        first = await this.#follow(signal, (zk) => nextFirstCandidate(zk, queue, first, signal));
+      }
+    } catch (error) {
+      if (signal?.aborted === true || !this.#sessions.closed) throw error;
+    }
+  }
+
+  async #follow(
+    signal: AbortSignal | undefined,
+    read: (zk: ZooKeeper) => Promise<FirstCandidate | undefined>,
+  ): Promise<FirstCandidate | undefined> {
+    const unsubscribe = onOutage(this.#sessions, this.#onError);
+    try {
+      return await this.#retrying(signal, this.#reportToCaller, () =>
+        acrossSessions(this.#sessions, signal, (zk) => unlessAborted(read(zk), signal)),
+      );
+    } finally {
+      unsubscribe();
+    }
+  }
+
+  readonly #reportToCaller: Report = (error) =>
+    policyOf(this.#sessions).report(error, { onError: this.#onError }, true);
 
   #acquireTerm(signal: AbortSignal | undefined, report: Report): Promise<Lock> {
     const onWithdraw = (gone: Promise<void>): void => void (this.#withdrawn = this.#withdrawn.then(() => gone));

@@ -1,5 +1,6 @@
 import { CANDIDATE_OPTIONS, LeaderElection } from "./leader-election.ts";
 import type { CandidateOptions } from "./leader-election.ts";
+import type { Leader } from "./candidates.ts";
 import type { Lock } from "../locks/lock.ts";
 import { LostError } from "../locks/session-lease.ts";
 import type { AcquireOptions } from "../base/require.ts";
@@ -66,6 +67,11 @@ export class LeaderLatch implements AsyncDisposable {
   /** The candidates' ids in election order. The first leads or is about to. */
   candidates(options?: AcquireOptions): Promise<string[]> {
     return this.#election.candidates(options);
+  }
+
+  /** As {@link LeaderElection.watchLeader}. It goes on after this latch is closed. */
+  watchLeader(options?: AcquireOptions): AsyncGenerator<Leader | undefined, void> {
+    return this.#election.watchLeader(options);
   }
 
   /**
