@@ -2,7 +2,7 @@ import { defineConfig } from "vitest/config";
 import { builtModules } from "./vitest.config.ts";
 
 /** These run one at a time: `chaos` fills two cores by itself, and the others have ticks shorter than half a second. */
-const ALONE = ["test/interop/{chaos,kerberos,probes,replay-real,testing}.interop.ts"];
+const ALONE = ["test/interop/{chaos,chaos-partitioner,kerberos,probes,replay-real,testing}.interop.ts"];
 /** About half of the time. CI runs these in a part of their own. */
 const ENSEMBLES = [
   "test/interop/{bad-peers,histories,mixed,passwords,procedures,reconfig,repair,run-page,runbooks,samples,undo,upgrade}.interop.ts",

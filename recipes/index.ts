@@ -1,5 +1,5 @@
 /**
- * `vivarium/recipes`: locks, elections, queues and caches, compatible with Curator. See docs/client/recipes.md.
+ * `vivarium/recipes`: locks, elections, queues and caches, compatible with Curator, and a partitioner. See docs/client/recipes.md.
  *
  * ```js
  * const mutex = new Mutex(await connect("127.0.0.1:2181"), "/locks/reports");
@@ -22,6 +22,7 @@ export { GroupMember } from "./membership/group-member.ts";
 export type { GroupOptions } from "./membership/group-member.ts";
 export { LeaderElection } from "./elections/leader-election.ts";
 export type { CandidateOptions } from "./elections/leader-election.ts";
+export type { Leader } from "./elections/candidates.ts";
 export { LeaderLatch } from "./elections/leader-latch.ts";
 export type { LatchOptions } from "./elections/leader-latch.ts";
 export type { QueuedLock } from "./locks/queued-lock.ts";
@@ -30,6 +31,9 @@ export type { AcquireOptions } from "./base/require.ts";
 export { Mutex } from "./locks/mutex.ts";
 export type { MutexOptions } from "./locks/mutex.ts";
 export type { NodeOptions } from "./contention/own-node.ts";
+export { Partitioner } from "./partitions/partitioner.ts";
+export type { PartitionerOptions } from "./partitions/partitioner.ts";
+export type { Claim } from "./partitions/share.ts";
 export { PersistentNode } from "./membership/persistent-node.ts";
 export type { PersistentNodeOptions } from "./membership/persistent-node.ts";
 export { Queue } from "./queues/queue.ts";

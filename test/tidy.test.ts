@@ -109,7 +109,7 @@ const RECIPE_ROWS: readonly (readonly string[])[] = [
   ["late-writes"],
   ["contention"],
   ["locks", "barriers", "queues", "values", "caches"],
-  ["elections", "membership"],
+  ["elections", "membership", "partitions"],
 ];
 const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */

@@ -68,6 +68,18 @@ export const BACKGROUND = {
     };
     return { recipe, use };
   },
+  Partitioner({ sessions, onError, callback, until }) {
+    const recipe = new recipes.Partitioner(sessions, "/app", [], work, { onError });
+    // The partitioner awaits its work, so a callback that never settles must not be that work.
+    function work(_, claim) {
+      return Promise.race([callback(claim), new Promise((resolve) => (claim.signal.onabort = resolve))]);
+    }
+    const use = async (_, value) => {
+      recipe.setItems([value]);
+      await until(() => recipe.owned.join() === value);
+    };
+    return { recipe, use };
+  },
   LeaderElection({ sessions, onError, until }) {
     const election = new recipes.LeaderElection(sessions, "/app", { onError });
     const stop = new AbortController();

@@ -96,6 +96,8 @@ const ROWS: Record<string, (context: Context) => Promise<void>> = {
     await ann.elected(options);
     expect([ann.leads, await ann.candidates(options)]).toEqual([true, ["ann"]]);
     const bob = own(new recipes.LeaderLatch(sessions, PATH, { id: "bob" }));
+    const leaders = bob.watchLeader(options);
+    expect((await leaders.next()).value?.id).toBe("ann");
     await bob.candidates(options);
     // This one is closed while its node is being created.
     const cat = own(new recipes.LeaderLatch(sessions, PATH, { id: "cat" }));
@@ -104,11 +106,29 @@ const ROWS: Record<string, (context: Context) => Promise<void>> = {
     expect(await cat.candidates(options)).not.toContain("cat");
     await bob.close(options);
     expect(await bob.candidates(options)).toEqual(["ann"]);
-    await ann.close(options);
-    expect([ann.leads, await ann.candidates(options)]).toEqual([false, []]);
+    const [next] = await Promise.all([leaders.next(), ann.close(options)]);
+    expect([ann.leads, await ann.candidates(options), next.value]).toEqual([false, [], undefined]);
   },
 
   Mutex: (context) => locking(context, (zk) => new recipes.Mutex(zk, PATH)),
+
+  async Partitioner({ world, sessions, options, own }) {
+    const until = async (condition) => {
+      for (; !condition(); await new Promise((resolve) => setTimeout(resolve, 10))) {
+        options.signal.throwIfAborted();
+        expect(world.now - began).toBeLessThan(5000);
+      }
+    };
+    const began = world.now;
+    const join = () => own(new recipes.Partitioner(sessions, PATH, ["a", "b"], () => {}, { onError() {} }));
+    const ann = join();
+    await until(() => ann.owned.length === 2);
+    const bob = join();
+    await until(() => bob.owned.length === 1);
+    await ann.close(options);
+    expect(ann.owned).toEqual([]);
+    await until(() => bob.owned.length === 2);
+  },
 
   async PersistentNode({ world, sessions, other, options, own, soon }) {
     await other.create(PATH, "theirs", { mode: "ephemeral", recursive: true });

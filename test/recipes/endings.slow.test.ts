@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import * as recipes from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
 
-const { LeaderElection, LeaderLatch, LostError, Mutex, ReadWriteLock, Semaphore, Sessions } = recipes;
+const { LeaderElection, LeaderLatch, LostError, Mutex, Partitioner, ReadWriteLock, Semaphore, Sessions } = recipes;
 const SESSION = 2000;
 const PATH = "/app/held";
 const quiet = { onError() {} };
@@ -34,6 +34,10 @@ const RECIPES = {
     start: (sessions, onElected) => new LeaderLatch(sessions, PATH, { ...quiet, onElected }),
     isClosable: true,
     outlastsWork: true,
+  },
+  Partitioner: {
+    start: (sessions, work) => new Partitioner(sessions, PATH, ["item"], (_, claim) => work(claim), quiet),
+    isClosable: true,
   },
 };
 
@@ -110,7 +114,8 @@ test.each(CROSS)("$name: the signal aborts in time if $how", ({ name, how }) =>
     const { lock, wasHeld, abortedAt, endedAt, nextAt } = await handOver(world, RECIPES[name], end);
     expect([lock.signal.aborted, wasHeld]).toEqual([true, false]);
     expect(abortedAt).toBeLessThan(isLate ? endedAt + SESSION / 3 : nextAt);
-    if (name !== "Partitioner" || !how.startsWith("the recipe")) expect(lock.signal.reason).toBeInstanceOf(LostError);
+    // An item that is handed over is not lost.
+    expect(lock.signal.reason).toBeInstanceOf(name === "Partitioner" ? Error : LostError);
   }),
 );
 
@@ -135,7 +140,7 @@ test("LeaderLatch: the signal aborts if onElected throws, and so ends the latch"
     };
     const latch = new LeaderLatch(sessions, PATH, { onElected });
     expect(await aborted).toEqual([expect.any(LostError), true]);
-    await expect(latch.close()).rejects.toThrow("failed");
+    await expect(latch.elected()).rejects.toThrow("failed");
   }));
 
 test("LeaderLatch: no term begins after close, and none outlasts it", () =>

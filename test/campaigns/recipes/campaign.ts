@@ -5,9 +5,10 @@ import { EXACTLY_ONCE } from "./exactly-once.ts";
 import { CONVERGING } from "./converging.ts";
 import { LOCKS } from "./locks.ts";
 import { simulateOnOldTree } from "./old-tree.ts";
+import { partitioner } from "./partitions.ts";
 import { Setting } from "./setting.ts";
 
-export const CLAIMS = [...LOCKS, ...EXACTLY_ONCE, ...CONVERGING];
+export const CLAIMS = [...LOCKS, ...EXACTLY_ONCE, ...CONVERGING, partitioner];
 
 /** Resolves with the number of runs, or with the report of the first failure. */
 export function work({

@@ -10,7 +10,8 @@ import { OLD_SETTINGS, Setting } from "./setting.ts";
 const INT_MAX = 2 ** 31 - 1;
 const PARENTS =
   `/locks /locks/one /locks/shelf /seats /seats/locks /seats/leases /election /latch /barrier /queue /own /tree
-  /group /services /services/team /services/team/api /queue-receipts /counter-receipts /value-receipts`.split(/\s+/);
+  /group /services /services/team /services/team/api /queue-receipts /counter-receipts /value-receipts
+  /shards /shards/members /shards/planner /shards/items /shards/items/b /shards/items/d`.split(/\s+/);
 /** The simulated leaders skip version -1, so only a node that starts there has it. */
 const AGES = [
   { left: 0, version: -1 },

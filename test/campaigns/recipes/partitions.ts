@@ -1,0 +1,59 @@
+import { Partitioner } from "../../../recipes/index.ts";
+import { eventually, exclusive } from "../../../testing/index.ts";
+import { isBalanced, plansAreDisjoint } from "../../recipes/partitioner.ts";
+import { holdWhileHeld, increasingTokens } from "./claim.ts";
+import type { Claim } from "./claim.ts";
+
+const FIRST = ["a", "b", "c/ü", "d", "e"];
+const LAST = ["b", "c/ü", "d", "e", "f", "g", "h"];
+/** Milliseconds after a pause in which a process may not yet know that it has lost an item. */
+const GRACE = 5;
+
+/** Members come and go, their lists change at different times, and their work fails or is slow to stop. */
+export const partitioner: Claim = {
+  name: "partitioner",
+  body(world, setting) {
+    const checksOf = (item) => ({
+      section: exclusive(world, `item ${item}`, { grace: GRACE }),
+      checkToken: increasingTokens(world),
+    });
+    const checks = new Map([...new Set([...FIRST, ...LAST])].map((item) => [item, checksOf(item)]));
+    const members = new Map();
+    for (const name of ["ann", "bob", "cat"]) {
+      const main = async (env) => {
+        const sessions = setting.sessions(env);
+        const running = new Set();
+        const work = async (item, claim) => {
+          if (running.has(item)) world.reportViolation("one task for each item in a process", item);
+          running.add(item);
+          const { section, checkToken } = checks.get(item);
+          checkToken(claim.token);
+          const fails = world.now < 3000 && env.random() < 0.1;
+          await holdWhileHeld(claim, () => section.enter(), env, fails ? env.random() * 300 : Infinity);
+          // It may outlast the session.
+          await env.sleep(env.random() < 0.1 ? 1500 : env.random() * 50);
+          running.delete(item);
+          if (fails) throw new Error("the work has failed");
+        };
+        const onError = (error) => {
+          if (error.code !== "CONNECTIONLOSS" && error.message !== "the work has failed")
+            world.reportViolation("only outages and failed work are errors", String(error));
+        };
+        const join = () => new Partitioner(sessions, setting.path("/shards"), FIRST, work, { onError });
+        members.set(name, join());
+        await env.sleep(env.random() * 2000);
+        if (env.random() < 0.4) {
+          await members.get(name).close();
+          members.set(name, join());
+        }
+        await env.sleep(env.random() * 500);
+        members.get(name).setItems(LAST);
+        await env.sleep(Infinity);
+      };
+      world.process(name, main, { daemon: true, restartAfter: 50 });
+    }
+    plansAreDisjoint(world, setting.onServer("/shards"));
+    const owned = () => [...members.values()].map((member) => member.owned);
+    eventually(world, "the items are shared evenly", () => isBalanced(owned(), LAST));
+  },
+};
