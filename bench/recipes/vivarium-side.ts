@@ -13,15 +13,18 @@ async function step(result = ""): Promise<string> {
   return line.done === true ? process.exit(0) : line.value;
 }
 
+const opened: Sessions[] = [];
+
 async function open(): Promise<Session> {
   const sessions = new Sessions((carried) => connect(address, { sessionTimeout: 60_000, ...carried }));
+  opened.push(sessions);
   return { sessions, zk: await sessions.current() };
 }
 
 for (;;) {
   const [path, size] = (await step()).split(" ") as [string, string];
   const clients = await Promise.all(Array.from({ length: Number(sessionCount) }, open));
-  const trial = await WORKLOADS[name]!.prepare({ path, size: Number(size), clients });
+  const trial = await WORKLOADS[name]!.prepare({ path, size: Number(size), clients, open });
   await step();
 
   let [last, stall] = [performance.now(), 0];
@@ -39,5 +42,5 @@ for (;;) {
   await step(`${(user + system) / 1000} ${stall}`);
 
   await trial.verify?.();
-  await Promise.all(clients.map(({ sessions }) => sessions.close()));
+  await Promise.all(opened.splice(0).map((sessions) => sessions.close()));
 }

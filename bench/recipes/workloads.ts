@@ -1,8 +1,9 @@
-/** The workloads, on the built package. CuratorSide.java has the same ones under the same names. */
+/** The workloads, on the built package. CuratorSide.java has those that Curator can run, under the same names. */
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ZooKeeper } from "vivarium/connect";
 import * as recipes from "vivarium/recipes";
+import { PARTITIONER_WORKLOADS } from "./partitioner.ts";
 
 export interface Session {
   readonly zk: ZooKeeper;
@@ -13,6 +14,8 @@ export interface Cell {
   readonly path: string;
   readonly size: number;
   readonly clients: readonly Session[];
+  /** Opens a further session, which is closed after the trial. */
+  readonly open: () => Promise<Session>;
 }
 
 /** Only `run` is measured. Both throw on a wrong result. */
@@ -25,6 +28,8 @@ export interface Workload {
   /** What another process writes under the path, before or during the run. */
   readonly before?: "create";
   readonly during?: "create" | "update";
+  /** The sides that cannot run it. */
+  readonly skips?: readonly ("curator" | "other")[];
   readonly prepare: (cell: Cell) => Trial | Promise<Trial>;
 }
 
@@ -110,9 +115,24 @@ function cache(name: string, load: Load): Record<string, Workload> {
       verify: () => loaded.forEach((ports) => assert.equal(count(ports(), 2), cell.size + 1)),
     };
   };
+  const loads = { before: "create", prepare: loading } as const;
+  const changes = { before: "create", during: "update", prepare: changing } as const;
   return {
-    [`${name}-load`]: { before: "create", prepare: loading },
-    [`${name}-changes`]: { before: "create", during: "update", prepare: changing },
+    [`${name}-load`]: loads,
+    [`${name}-changes`]: changes,
+    ...(name === "tree-cache" && { "locked-cache-load": locked(loads), "locked-cache-changes": locked(changes) }),
+  };
+}
+
+/** Each session holds a lock, so that its cache paces its reads. */
+function locked(workload: Workload): Workload {
+  return {
+    ...workload,
+    skips: ["curator"],
+    async prepare(cell) {
+      await Promise.all(cell.clients.map(({ zk }, i) => new recipes.Mutex(zk, `${cell.path}-lock-${i}`).acquire()));
+      return workload.prepare(cell);
+    },
   };
 }
 
@@ -193,6 +213,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       };
     },
   },
+  ...PARTITIONER_WORKLOADS,
   "persistent-node": creators(
     ({ sessions }) => sessions,
     (sessions, path, id) => new recipes.PersistentNode(sessions, `${path}/${id}`, id).ready(),
