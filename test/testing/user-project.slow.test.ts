@@ -14,6 +14,10 @@ fullTest.each(["lock", ...fullOnly("model", "fencing/fencing")])("the example %s
   expect(node(`node_modules/vivarium/examples/${name}.test.js`)).toMatch(/VIVARIUM_REPLAY=[^]*pass 2/);
 });
 
+fullTest("the example of a sharded worker passes", () => {
+  expect(node("node_modules/vivarium/examples/shards/shards.test.js")).toMatch(/pass 2/);
+});
+
 fullTest("an Express service in a simulation gives the same trace in two runs", () => {
   expect(node(`${path.join(ROOT, "bench/kit/service.mjs")} 6`)).toContain("6 of 6 seeds");
 });
