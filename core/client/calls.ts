@@ -30,6 +30,12 @@ export type Queueing = "once" | "retried" | "ahead";
 /** The key of a call's option that sends it `ahead`, and only once. It is for a request that changes nothing. */
 export const AHEAD: unique symbol = Symbol.for("vivarium.ahead");
 
+/**
+ * The key of a read's option that gives the greatest length expected of its reply. If a longer reply is still arriving
+ * after a twelfth of the session timeout, the client reconnects, because all later replies wait behind it.
+ */
+export const EXPECTS: unique symbol = Symbol.for("vivarium.expects");
+
 export interface Call {
   readonly operation: Operation<unknown>;
   readonly completion: Completion<unknown>;

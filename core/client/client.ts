@@ -285,7 +285,10 @@ export class Client implements Actor {
       else this.#exchange.onPacket(cx, owned);
       return this.#isCurrent(conn);
     });
-    if (!readable && this.#isCurrent(conn)) this.#onConnectionLost(cx, "a packet's length is out of bounds");
+    if (!this.#isCurrent(conn)) return;
+    if (!readable) this.#onConnectionLost(cx, "a packet's length is out of bounds");
+    else if (this.#frames.incomplete > 0 && this.#exchange.isOverrun(cx.now, this.#frames.incomplete))
+      this.#onConnectionLost(cx, "nodes have grown while a cache read them, and their replies would delay a lock");
   }
 
   onClosed(cx: Context, conn: ConnId, cause: string, detail?: string): void {

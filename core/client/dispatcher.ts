@@ -2,7 +2,7 @@
 import type { Context } from "../actor.ts";
 import type { OptionNames } from "../base/options.ts";
 import { Aborts } from "./aborting.ts";
-import { AHEAD } from "./calls.ts";
+import { AHEAD, EXPECTS } from "./calls.ts";
 import type { Completion, Queueing } from "./calls.ts";
 import type { Client } from "./client.ts";
 import { later, Pending, restack, runIn } from "./delivery.ts";
@@ -104,6 +104,8 @@ export class Dispatcher<Owner> {
     const operation = build();
     if (operation.watch !== undefined) operation.watch.context = this.#host.captureContext?.();
     if ((options as { [AHEAD]?: true } | undefined)?.[AHEAD]) return this.#submit(operation, completion, "ahead");
+    const expectedBytes = (options as { [EXPECTS]?: number } | undefined)?.[EXPECTS];
+    if (expectedBytes !== undefined) return this.#submit({ ...operation, expectedBytes }, completion, "once");
     if (!(options?.retry ?? this.#retry)) return this.#submit(operation, completion, "once");
     const call = this.#repeater.track(operation, completion);
     this.#submit(call.operation, call, "retried");

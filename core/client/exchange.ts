@@ -2,7 +2,7 @@
  * The requests and replies of one session: it sends calls, settles each with its reply, and keeps watches and credentials
  * set. client.ts has the connection that they travel on.
  */
-import type { ConnId, Context } from "../actor.ts";
+import type { ConnId, Context, Millis } from "../actor.ts";
 import type { Xid } from "../base/ids.ts";
 import { ZXID_ZERO } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -156,6 +156,12 @@ export class Exchange {
     cx.send(conn, packet.bytes, 0, packet.length);
     released?.(packet.bytes, 0, packet.length);
     this.#times.sent(cx.now);
+  }
+
+  /** Whether the reply that is arriving is late, and longer than its call `EXPECTS`. */
+  isOverrun(now: Millis, length: number): boolean {
+    const call = this.calls.oldest();
+    return length > (call?.operation.expectedBytes ?? Infinity) && now - call!.since > this.#times.timeout / 12;
   }
 
   onPacket(cx: Context, owned: boolean): void {

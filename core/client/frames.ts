@@ -28,6 +28,11 @@ export class FrameReader {
     this.#lengthMax = lengthMax;
   }
 
+  /** The length of the frame that has begun to arrive, or -1. */
+  get incomplete(): number {
+    return this.#wanted;
+  }
+
   /** Drops an incomplete frame. */
   reset(): void {
     this.#prefixHave = 0;

@@ -120,6 +120,8 @@ export interface Operation<T> {
   readonly missing?: string | undefined;
   /** A transaction that changes nothing. */
   readonly checksOnly?: boolean | undefined;
+  /** @internal From the option `EXPECTS`. */
+  readonly expectedBytes?: number | undefined;
   /** The path is not under the chroot. */
   readonly absolute?: true | undefined;
 }

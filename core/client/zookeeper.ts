@@ -86,7 +86,8 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   readonly #chroot: string;
   readonly #toBuffer: Decode | undefined;
   readonly #membership: Membership | undefined;
-  readonly #replyBytesMax: number;
+  /** @internal For the recipes, which bundle reads. */
+  readonly replyBytesMax: number;
 
   /**
    * Starts to connect to `hosts`, `host[:port][,…][/chroot]`; calls wait for the connection. `seed` drives the order of
@@ -98,7 +99,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     const lifecycle = new Lifecycle<ZooKeeper>(this, () => this.#host);
     this.#lifecycle = lifecycle;
     this.#chroot = config.chroot;
-    this.#replyBytesMax = config.replyBytesMax;
+    this.replyBytesMax = config.replyBytesMax;
     this.#client = new Client(config, seed, {
       stateChanged: (state, error) => lifecycle.stateChanged(state, error),
       attemptFailed: (server, why, servers, isExtra) => lifecycle.attemptFailed(server, why, servers, isExtra),
@@ -153,10 +154,6 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   /** The connect string's chroot; `/` for none. */
   get chroot(): string {
     return this.#chroot;
-  }
-  /** @internal For the recipes, which bundle reads. */
-  get replyBytesMax(): number {
-    return this.#replyBytesMax;
   }
   /** Whether reads return Buffers. */
   get buffers(): boolean {

@@ -4,9 +4,11 @@
  * A connection's replies arrive in order, so a lock's heartbeat waits behind all that was asked for before it. It has a
  * sixth of the session timeout. So once a session has asked for a lock, all such reads share one queue, which is sent in
  * rounds that should take half of that time. A round learns the sizes of its nodes with `exists`, and then reads as many as
- * fit. A size is used only at once, because a node can grow at any time.
+ * fit. A size is used only at once, because a node can grow at any time. If nodes grow between the two steps, and their
+ * replies take too long, the client reconnects. That discards those replies, and keeps the session.
  */
 import type { AbortSignalLike } from "../../core/client/aborting.ts";
+import { EXPECTS } from "../../core/client/calls.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { NodeData, ZooKeeper } from "../../core/client/index.ts";
 import { asRead } from "../base/bytes.ts";
@@ -24,6 +26,8 @@ const ROUND_READS_MAX = 512;
 /** A reply's header and stat, and an estimate for a child's name. */
 const REPLY_BYTES = 100;
 const NAME_BYTES = 100;
+/** How much a reply may exceed its measured length without being a reason to reconnect. */
+const GROWTH_BYTES = 2048;
 
 interface ReadOptions {
   readonly signal: AbortSignalLike;
@@ -38,7 +42,7 @@ export function readData<Bytes extends Uint8Array>(
 ): Promise<NodeData<Bytes>> {
   const paced = PacedReads.of(zk);
   if (paced === undefined) return zk.getData(path, options);
-  const send = (): Promise<NodeData<Bytes>> => zk.getData(path, { ...options, ...ONCE });
+  const send = (more: object): Promise<NodeData<Bytes>> => zk.getData(path, { ...options, ...more });
   return paced.add(options.watch === undefined ? "data" : "watched data", path, 0, send, options.signal);
 }
 
@@ -53,7 +57,7 @@ interface Read {
   readonly path: string;
   /** The expected length of the data or names. */
   bytes: number;
-  readonly send: () => Promise<unknown>;
+  readonly send: (options: object) => Promise<unknown>;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -82,7 +86,13 @@ export class PacedReads {
     this.#zk = zk;
   }
 
-  add<T>(kind: Read["kind"], path: string, bytes: number, send: () => Promise<T>, signal: AbortSignalLike): Promise<T> {
+  add<T>(
+    kind: Read["kind"],
+    path: string,
+    bytes: number,
+    send: (options: object) => Promise<T>,
+    signal: AbortSignalLike,
+  ): Promise<T> {
     return new Promise((resolve, reject) => {
       throwIfAborted(signal);
       const read: Read = {
@@ -155,24 +165,25 @@ export class PacedReads {
   async #send(round: readonly Read[]): Promise<void> {
     const sentAt = performance.now();
     // One request for all plain reads makes up for the cost of `exists`.
-    const isBundled = (read: Read): boolean => read.kind === "data" && round.length > 1;
-    const alone = round.filter((read) => !isBundled(read));
-    await Promise.all([...alone.map(sendAlone), this.#sendBundle(round.filter(isBundled))]);
+    const bundle = round.filter(({ kind }) => kind === "data");
+    const others = round.filter(({ kind }) => kind !== "data");
+    if (round.length === 1) await sendAlone(round[0]!, ONCE);
+    else await Promise.all([...others.map((read) => sendAlone(read)), this.#sendBundle(bundle)]);
     this.#ratedAt = performance.now();
-    this.#rate = round.reduce((bytes, read) => bytes + costOf(read), 0) / Math.max(this.#ratedAt - sentAt, 1);
+    this.#rate = totalCostOf(round) / Math.max(this.#ratedAt - sentAt, 1);
   }
 
   async #sendBundle(reads: readonly Read[]): Promise<void> {
     if (reads.length === 0) return;
     try {
       const operations = reads.map(({ path }) => ({ type: "getData", path }) as const);
-      for (const [index, result] of (await this.#zk.multiRead(operations, ONCE)).entries()) {
+      for (const [index, result] of (await this.#zk.multiRead(operations, expecting(reads))).entries()) {
         if (result.type === "getData") reads[index]!.resolve({ data: this.#detached(result.data), stat: result.stat });
         else if (result.type === "error") reads[index]!.reject(result.error);
       }
     } catch (error) {
       // The request may be too long for the client's limit.
-      if (isZooKeeperError(error, "BADARGUMENTS")) await Promise.all(reads.map(sendAlone));
+      if (isZooKeeperError(error, "BADARGUMENTS")) await Promise.all(reads.map((read) => sendAlone(read)));
       else for (const read of reads) read.reject(error);
     }
   }
@@ -183,8 +194,17 @@ export class PacedReads {
   }
 }
 
-function sendAlone({ send, resolve, reject }: Read): Promise<void> {
-  return send().then(resolve, reject);
+function sendAlone(read: Read, options: object = expecting([read])): Promise<void> {
+  return read.send(options).then(read.resolve, read.reject);
+}
+
+/** The options of a request for these measured reads. It is sent only once. */
+function expecting(reads: readonly Read[]): object {
+  return { [EXPECTS]: totalCostOf(reads) + GROWTH_BYTES };
+}
+
+function totalCostOf(reads: readonly Read[]): number {
+  return reads.reduce((bytes, read) => bytes + costOf(read), 0);
 }
 
 function costOf({ path, bytes }: Read): number {

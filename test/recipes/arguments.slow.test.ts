@@ -40,6 +40,9 @@ const CALLS = {
     return () => typeof x === "number" && expect(ids).toEqual([String(x)]);
   },
   "LeaderElection.run": (s) => (x) => new recipes.LeaderElection(s, "/a").run(x),
+  "Partitioner's path": (s) => (x) => new recipes.Partitioner(s, x, ["a"], () => {}, quiet).close(),
+  "Partitioner's items": (s) => (x) => new recipes.Partitioner(s, "/a", x, () => {}, quiet).close(),
+  "Partitioner's work": (s) => (x) => new recipes.Partitioner(s, "/a", ["a"], x, quiet).close(),
   async "GroupMember.setData"(s) {
     const member = new GroupMember(s, "/a", "ann", "first", quiet);
     await member.ready();

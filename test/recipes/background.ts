@@ -69,14 +69,16 @@ export const BACKGROUND = {
     return { recipe, use };
   },
   Partitioner({ sessions, onError, callback, until }) {
-    const recipe = new recipes.Partitioner(sessions, "/app", [], work, { onError });
-    // The partitioner awaits its work, so a callback that never settles must not be that work.
-    function work(_, claim) {
+    let latest;
+    // The partitioner awaits its work, so that must end even if the callback never settles.
+    const work = (item, claim) => {
+      latest = item;
       return Promise.race([callback(claim), new Promise((resolve) => (claim.signal.onabort = resolve))]);
-    }
+    };
+    const recipe = new recipes.Partitioner(sessions, "/app", [], work, { onError });
     const use = async (_, value) => {
       recipe.setItems([value]);
-      await until(() => recipe.owned.join() === value);
+      await until(() => latest === value);
     };
     return { recipe, use };
   },

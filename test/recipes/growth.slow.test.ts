@@ -19,6 +19,12 @@ const withBarrier = (member) => (member.barrier = new DoubleBarrier(member.zk, "
 const register = ({ sessions, id }) => new RegisteredService(sessions, "/app", { name: "api", id }).ready();
 const offer = ({ zk }) => new Queue(zk, "/app").offer("element");
 
+async function takeOneItem({ sessions, count }) {
+  const items = Array.from({ length: count }, (_, index) => `${index}`);
+  const partitioner = new recipes.Partitioner(sessions, "/app", items, () => {});
+  while (partitioner.owned.length !== 1) await new Promise((resolve) => setTimeout(resolve, 50));
+}
+
 /** Every client does `work` at the same time, after all have done `before`. docs/client/recipes.md has the reasons. */
 const WORKLOADS = {
   Mutex: { work: turnAt("Mutex"), requests: "linear", bytes: "quadratic" },
@@ -41,6 +47,8 @@ const WORKLOADS = {
     bytes: "quadratic",
   },
   Counter: { work: ({ zk }) => new Counter(zk, "/app").add(), requests: "between", bytes: "quadratic" },
+  // The quadratic part, that of the planner's lock, is small at these sizes.
+  Partitioner: { work: takeOneItem, requests: "linear", bytes: "between" },
   SharedValue: {
     work: ({ sessions, id }) => new SharedValue(sessions, "/app", "").set(id),
     requests: "quadratic",

@@ -17,7 +17,7 @@ export const sharesIn = (world, path = PATH) =>
 /** Whether each item is in one share, and the shares differ by at most one. */
 export function isBalanced(shares, items) {
   const sizes = shares.map(({ length }) => length);
-  const isComplete = JSON.stringify(shares.flat().sort()) === JSON.stringify([...items].sort());
+  const isComplete = JSON.stringify(shares.flat().sort()) === JSON.stringify(items.toSorted());
   return isComplete && Math.max(...sizes) - Math.min(...sizes) <= 1;
 }
 

@@ -6,7 +6,7 @@ import { balance } from "../../recipes/partitions/balance.ts";
 import { decodeShare, encodeShare, itemOf, itemPath, namesOf } from "../../recipes/partitions/layout.ts";
 import { isBalanced } from "./partitioner.ts";
 
-const ITEM = fc.constantFrom(..."abcdefg");
+const ITEM = fc.constantFrom("a", "b", "c", "d", "e", "f", "g");
 const movesBetween = (before, after) => after.flatMap((share, i) => share.filter((item) => !before[i].includes(item)));
 
 /** Every way to give each item to one of the members. */

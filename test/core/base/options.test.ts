@@ -190,6 +190,7 @@ test("each recipe refuses an unknown option under its own name, before it opens 
     Sessions: [open],
     LeaderElection: [sessions, "/r"],
     LeaderLatch: [sessions, "/r"],
+    Partitioner: [sessions, "/r", [], () => {}],
     TreeCache: [sessions, "/r"],
     Services: [sessions, "/r"],
     SharedValue: [sessions, "/r", ""],
