@@ -38,19 +38,20 @@ interface PendingReads {
 }
 
 /** By root. Each function resolves when its cache has read the changes reported so far, or has stopped following. */
-const cachesOf = perClient<Set<() => Promise<void>>>();
+const cachesOf = perClient<Set<(path: string) => Promise<boolean>>>();
 
 /**
  * Resolves when this client's caches of `path` have a write whose outcome it has learned: the event, or the gap after
- * a lost reply, comes before that outcome. Undefined if there is no such cache.
+ * a lost reply, comes before that outcome. Undefined if there is no such cache. The result is false if a cache has reason
+ * to doubt that the node exists.
  */
-export function untilCached(zk: ZooKeeper, path: string): Promise<unknown> | undefined {
-  const [caches, waits] = [cachesOf(zk), [] as Promise<void>[]];
+export function untilCached(zk: ZooKeeper, path: string): Promise<boolean> | undefined {
+  const [caches, waits] = [cachesOf(zk), [] as Promise<boolean>[]];
   for (let root = path; caches.size > 0; root = parentPath(root)) {
-    for (const catchUp of caches.get(root) ?? []) waits.push(catchUp());
+    for (const catchUp of caches.get(root) ?? []) waits.push(catchUp(path));
     if (root === "/") break;
   }
-  return waits.length === 0 ? undefined : Promise.all(waits);
+  return waits.length === 0 ? undefined : Promise.all(waits).then((results) => results.every(Boolean));
 }
 
 /**
@@ -137,9 +138,11 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       wakeup.notify();
     };
     const waiting = new Deque<{ readonly taken: number; readonly resolve: () => void }>();
-    const catchUp = (): Promise<void> => {
+    const catchUp = (path: string): Promise<boolean> => {
       wakeup.notify();
-      return new Promise((resolve) => waiting.push({ taken: due.taken + due.nodes.size, resolve }));
+      const taken = due.taken + due.nodes.size;
+      const isCurrent = (): boolean => this.#nodes.has(path) && !due.nodes.has(path);
+      return new Promise((resolve) => waiting.push({ taken, resolve: () => resolve(isCurrent()) }));
     };
     const caches = cachesOf(zk).get(this.path) ?? new Set();
     cachesOf(zk).set(this.path, caches.add(catchUp));
@@ -238,7 +241,7 @@ async function read<Bytes extends Uint8Array>(
     const node = await retry(() => readData(zk, path, { signal }));
     if (!deep) return { node };
     const { numChildren } = node.stat;
-    return { node, names: numChildren === 0 ? [] : await retry(() => readChildren(zk, path, numChildren, signal)) };
+    return { node, names: numChildren === 0 ? [] : await retry(() => readChildren(zk, path, numChildren, { signal })) };
   } catch (error) {
     if (path === root && isZooKeeperError(error, "NOAUTH"))
       warnOnce(

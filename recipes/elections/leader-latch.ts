@@ -69,7 +69,7 @@ export class LeaderLatch implements AsyncDisposable {
     return this.#election.candidates(options);
   }
 
-  /** As {@link LeaderElection.watchLeader}. It goes on after this latch is closed. */
+  /** As {@link LeaderElection.watchLeader}, among the latches on this path. It goes on after this latch is closed. */
   watchLeader(options?: AcquireOptions): AsyncGenerator<Leader | undefined, void> {
     return this.#election.watchLeader(options);
   }

@@ -154,7 +154,8 @@ export class PersistentNode implements AsyncDisposable {
 
   get #isPresent(): boolean {
     if (this.#written !== this.#wanted.latest || this.#keepAlive.closed || this.#sessions.closed) return false;
-    return this.#client!.state === "connected" && SessionLease.of(this.#client!).isProvenBy(this.#provenAt!);
+    const zk = this.#client!;
+    return zk.state === "connected" && this.#provenAt !== undefined && SessionLease.of(zk).isProvenBy(this.#provenAt);
   }
 
   get #writes(): FencedWrites {
@@ -337,7 +338,8 @@ export class PersistentNode implements AsyncDisposable {
     this.#writtenBy = zk.lastZxidSeen;
     const cached = untilCached(zk, this.path);
     if (cached !== undefined) {
-      await unlessAborted(cached, signal);
+      // The node has no watch meanwhile.
+      if (!(await unlessAborted(cached, signal))) this.#provenAt = undefined;
       // The caches may have stopped without the write. The next session repeats it.
       if (zk.over) return;
     }

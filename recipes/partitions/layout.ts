@@ -30,9 +30,7 @@ export function itemPath(path: string, name: string): string {
 /** The names of an application's items. Throws a TypeError or a RangeError unless they can be shared. */
 export function namesOf(items: Iterable<string>): Set<string> {
   if (typeof items === "string" || typeof items?.[Symbol.iterator] !== "function")
-    throw new TypeError(
-      `a Partitioner's items must be an array or another list of strings, not of type ${typeof items}`,
-    );
+    throw new TypeError('a Partitioner\'s items must be an array or another list of strings, such as ["a", "b"]');
   const names = new Set<string>();
   let bytes = 0;
   for (const item of items) {

@@ -12,6 +12,7 @@ import { EXPECTS } from "../../core/client/calls.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { NodeData, ZooKeeper } from "../../core/client/index.ts";
 import { asRead } from "../base/bytes.ts";
+import { FairQueue } from "../base/fair-queue.ts";
 import { ONCE } from "../base/retry.ts";
 import { ABORTS, throwIfAborted } from "../base/waiting.ts";
 
@@ -23,13 +24,15 @@ const RATE_MAX = 1250;
 /** These keep a multiRead below the servers' limits on its length, and on its number of reads. */
 const ROUND_BYTES_MAX = 256 * 1024;
 const ROUND_READS_MAX = 512;
-/** A reply's header and stat, and an estimate for a child's name. */
+/** A reply's header and stat. */
 const REPLY_BYTES = 100;
-const NAME_BYTES = 100;
+/** No stat has the length of a list of children. This is assumed of each name, until the first lists have arrived. */
+const NAME_BYTES_FIRST = 1000;
 /** How much a reply may exceed its measured length without being a reason to reconnect. */
 const GROWTH_BYTES = 2048;
 
 interface ReadOptions {
+  /** That of the recipe. The reads of different recipes take turns. */
   readonly signal: AbortSignalLike;
   readonly watch?: () => void;
 }
@@ -42,23 +45,24 @@ export function readData<Bytes extends Uint8Array>(
 ): Promise<NodeData<Bytes>> {
   const paced = PacedReads.of(zk);
   if (paced === undefined) return zk.getData(path, options);
-  const send = (more: object): Promise<NodeData<Bytes>> => zk.getData(path, { ...options, ...more });
-  return paced.add(options.watch === undefined ? "data" : "watched data", path, 0, send, options.signal);
+  return paced.add(path, options, undefined) as Promise<NodeData<Bytes>>;
 }
 
 /** As `zk.getChildren`, for a node that has `count` children. */
-export function readChildren(zk: ZooKeeper, path: string, count: number, signal: AbortSignalLike): Promise<string[]> {
-  const send = (): Promise<string[]> => zk.getChildren(path, { signal, ...ONCE });
-  return PacedReads.of(zk)?.add("children", path, count * NAME_BYTES, send, signal) ?? zk.getChildren(path, { signal });
+export function readChildren(zk: ZooKeeper, path: string, count: number, options: ReadOptions): Promise<string[]> {
+  const paced = PacedReads.of(zk);
+  if (paced === undefined) return zk.getChildren(path, options);
+  return paced.add(path, options, count) as Promise<string[]>;
 }
 
 interface Read {
-  readonly kind: "data" | "watched data" | "children";
   readonly path: string;
-  /** The expected length of the data or names. */
+  readonly options: ReadOptions;
+  /** The number of children, if it reads their names and not the data. */
+  readonly count: number | undefined;
+  /** The length of the data when it was last measured, and in the end that of the result. */
   bytes: number;
-  readonly send: (options: object) => Promise<unknown>;
-  readonly resolve: (result: unknown) => void;
+  readonly resolve: (result: NodeData | string[]) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -66,12 +70,12 @@ const PACED: WeakMap<ZooKeeper, PacedReads> = new WeakMap();
 
 export class PacedReads {
   readonly #zk: ZooKeeper;
-  /** The reads that have not been sent, oldest first. */
-  readonly #waiting: Set<Read> = new Set();
+  readonly #waiting: FairQueue<AbortSignalLike, Read> = new FairQueue(({ options }) => options.signal);
   #isRunning = false;
   /** The latest round's rate in bytes per millisecond, and when that round ended. */
   #rate = RATE_MIN;
   #ratedAt = -Infinity;
+  #nameBytes = NAME_BYTES_FIRST;
 
   /** Paces the client's reads from now on. The replies to earlier reads arrive before that to its next request. */
   static start(zk: ZooKeeper): void {
@@ -86,26 +90,23 @@ export class PacedReads {
     this.#zk = zk;
   }
 
-  add<T>(
-    kind: Read["kind"],
-    path: string,
-    bytes: number,
-    send: (options: object) => Promise<T>,
-    signal: AbortSignalLike,
-  ): Promise<T> {
+  add(path: string, options: ReadOptions, count: Read["count"]): Promise<NodeData | string[]> {
+    const { signal } = options;
     return new Promise((resolve, reject) => {
       throwIfAborted(signal);
       const read: Read = {
-        kind,
         path,
-        bytes,
-        send,
+        options,
+        count,
+        bytes: 0,
         resolve(result) {
           stop();
-          resolve(result as T);
+          read.bytes = lengthOf(result);
+          resolve(result);
         },
         reject: (error) => {
           stop();
+          read.bytes = 0;
           this.#waiting.delete(read);
           reject(error as Error);
         },
@@ -120,13 +121,16 @@ export class PacedReads {
     this.#isRunning = true;
     // The caller may be about to add more.
     await Promise.resolve();
-    while (this.#waiting.size > 0) {
+    while (!this.#waiting.isEmpty) {
       const bytesMax = this.#bytesMax();
       let round = this.#fitting(this.#waiting, bytesMax);
       // A single node has to be read whatever its size is.
       if (round.length > 1) {
-        await Promise.all(round.filter(({ kind }) => kind !== "children").map((read) => this.#measure(read)));
-        round = this.#fitting(round, bytesMax);
+        await Promise.all(round.filter(isOfData).map((read) => this.#measure(read)));
+        round = this.#fitting(
+          round.filter((read) => this.#waiting.has(read)),
+          bytesMax,
+        );
       }
       for (const read of round) this.#waiting.delete(read);
       if (round.length > 0) await this.#send(round);
@@ -141,13 +145,12 @@ export class PacedReads {
     return Math.min(bytes, ROUND_BYTES_MAX, this.#zk.replyBytesMax);
   }
 
-  /** The oldest of `reads` that are still waiting and fit in a round, and at least one. */
+  /** The first of `reads` that fit in a round, and at least one. */
   #fitting(reads: Iterable<Read>, bytesMax: number): Read[] {
     const round: Read[] = [];
     let bytes = 0;
     for (const read of reads) {
-      if (!this.#waiting.has(read)) continue;
-      bytes += costOf(read);
+      bytes += costOf(read) + (read.count ?? 0) * this.#nameBytes;
       if (round.length === ROUND_READS_MAX || (round.length > 0 && bytes > bytesMax)) break;
       round.push(read);
     }
@@ -165,12 +168,21 @@ export class PacedReads {
   async #send(round: readonly Read[]): Promise<void> {
     const sentAt = performance.now();
     // One request for all plain reads makes up for the cost of `exists`.
-    const bundle = round.filter(({ kind }) => kind === "data");
-    const others = round.filter(({ kind }) => kind !== "data");
-    if (round.length === 1) await sendAlone(round[0]!, ONCE);
-    else await Promise.all([...others.map((read) => sendAlone(read)), this.#sendBundle(bundle)]);
+    const isPlain = (read: Read): boolean => isOfData(read) && read.options.watch === undefined;
+    const others = round.filter((read) => !isPlain(read));
+    if (round.length === 1) await this.#sendAlone(round[0]!, ONCE);
+    else await Promise.all([...others.map((read) => this.#sendAlone(read)), this.#sendBundle(round.filter(isPlain))]);
     this.#ratedAt = performance.now();
     this.#rate = totalCostOf(round) / Math.max(this.#ratedAt - sentAt, 1);
+    // The lists of one level of a tree tend to be alike, and the next level begins with reads of data.
+    const lengths = round.flatMap(({ count, bytes }) => (count === undefined || bytes === 0 ? [] : bytes / count));
+    this.#nameBytes = lengths.length === 0 ? NAME_BYTES_FIRST : Math.max(...lengths);
+  }
+
+  #sendAlone(read: Read, more: object = isOfData(read) ? expecting([read]) : ONCE): Promise<void> {
+    const options = { ...read.options, ...more };
+    const result = isOfData(read) ? this.#zk.getData(read.path, options) : this.#zk.getChildren(read.path, options);
+    return result.then(read.resolve, read.reject);
   }
 
   async #sendBundle(reads: readonly Read[]): Promise<void> {
@@ -183,7 +195,7 @@ export class PacedReads {
       }
     } catch (error) {
       // The request may be too long for the client's limit.
-      if (isZooKeeperError(error, "BADARGUMENTS")) await Promise.all(reads.map((read) => sendAlone(read)));
+      if (isZooKeeperError(error, "BADARGUMENTS")) await Promise.all(reads.map((read) => this.#sendAlone(read)));
       else for (const read of reads) read.reject(error);
     }
   }
@@ -194,8 +206,13 @@ export class PacedReads {
   }
 }
 
-function sendAlone(read: Read, options: object = expecting([read])): Promise<void> {
-  return read.send(options).then(read.resolve, read.reject);
+function isOfData({ count }: Read): boolean {
+  return count === undefined;
+}
+
+function lengthOf(result: NodeData | string[]): number {
+  // Each name has a length before it.
+  return Array.isArray(result) ? result.reduce((sum, name) => sum + 4 + name.length, 0) : (result.data?.length ?? 0);
 }
 
 /** The options of a request for these measured reads. It is sent only once. */

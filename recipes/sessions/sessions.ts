@@ -110,7 +110,8 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
 
   /**
    * The state of the current session's client, for a health check. It is `connecting` before the first session and
-   * between sessions, and `closed` once this object is closed.
+   * between sessions, and `closed` once this object is closed. If `open` always returns one client, the close of
+   * that client shows as `closed` only after the next use.
    *
    * Reading it opens no session: only `current` and the recipes do. A silent partition shows after two thirds of the
    * session timeout. `connected` does not prove that a lock is held, so read `held` for that.

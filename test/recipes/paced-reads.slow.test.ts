@@ -173,14 +173,34 @@ test.each(["TreeCache", "a SharedValue for each node"])(
     }),
 );
 
-test("long lists of children keep the lock too", () =>
+test.each([
+  { parents: 40, children: 100, name: 80, bytes: 0 },
+  { parents: 100, children: 10, name: 600, bytes: 0 },
+  // Short names must not make the link look fast.
+  { parents: 1, children: 400, name: 0, bytes: 1000 },
+])("lists of children keep the lock in a short session: %j", ({ parents, children, name, bytes }) =>
   simulate(OPTIONS, async (world) => {
-    const parents = childrenOf("/tree", 40);
-    const leaves = parents.flatMap((parent) => childrenOf(parent, 100).map((path) => path + "x".repeat(80)));
-    await createAll(world, ["/tree", ...parents, ...leaves]);
-    await inSession(world, true, async (sessions) => {
+    const middle = childrenOf("/tree", parents);
+    const leaves = middle.flatMap((parent) => childrenOf(parent, children).map((path) => path + "x".repeat(name)));
+    await createAll(world, ["/tree", ...middle, ...leaves], "x".repeat(bytes));
+    const load = async (sessions) => {
       world.strike({ kind: "narrow", from: "server1", to: "test", bytesPerMilli: 125, lasts: 500_000 });
       await new TreeCache(sessions, "/tree").ready();
+    };
+    await inSession(world, true, load, { sessionTimeout: 4000 });
+  }),
+);
+
+test("a recipe's read does not wait for the whole load of another", () =>
+  simulate(OPTIONS, async (world) => {
+    await createAll(world, ["/tree", ...childrenOf("/tree", 100)], "x".repeat(50_000));
+    await inSession(world, true, async (sessions) => {
+      world.strike({ kind: "narrow", from: "server1", to: "test", bytesPerMilli: 125, lasts: 500_000 });
+      const cache = new TreeCache(sessions, "/tree");
+      await world.sleep(3000);
+      const began = world.now;
+      await new SharedValue(sessions, "/tree/7", "").ready();
+      expect([world.now - began < SESSION / 4, cache.nodes.size]).toEqual([true, 1]);
     });
   }));
 

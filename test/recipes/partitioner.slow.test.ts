@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { OPEN_ACL_UNSAFE, Perms } from "../../core/client/index.ts";
 import { LostError, Partitioner, Sessions } from "../../recipes/index.ts";
 import { Planner } from "../../recipes/partitions/planner.ts";
-import { noOrphans, simulate } from "../../testing/index.ts";
+import { always, noOrphans, simulate } from "../../testing/index.ts";
 import { around } from "../support/planted-bugs.ts";
 import { fullTest } from "../support/size.ts";
 import { warningsOf } from "../support/warnings.ts";
@@ -227,6 +227,18 @@ test.each(["CREATE", "DELETE"])(
       expect(team.starts.filter(({ item }) => item === "a")).toHaveLength(1);
     }),
 );
+
+test("the testing kit does not take the timer for overdue work for a timer of the service", () =>
+  simulate({ runs: 10, faults: ["lost-reply"], failOnWarning: true }, (world) => {
+    const main = async ({ connect }) => {
+      const sessions = new Sessions((carried) => connect(carried), { onError() {} });
+      const partitioner = new Partitioner(sessions, PATH, ["a"], () => new Promise(() => {}), { onError() {} });
+      await sleep(500);
+      partitioner.setItems([]);
+    };
+    world.process("ann", main, { daemon: true, restartAfter: 100 });
+    always(world, "the member leaves no nodes behind", () => sharesIn(world).length < 3);
+  }));
 
 test("without onError, a member that cannot take a lock leaves, with one unhandled rejection", () =>
   simulate(OPTIONS, async (world) => {

@@ -62,9 +62,9 @@ test.each(["", "a/b", "..", "%", "%61", "%ED%A0%80"])("no item has the name %j",
 });
 
 test.each([
-  ["abc", "list of strings, not of type string"],
-  [undefined, "list of strings, not of type undefined"],
-  [16, "list of strings, not of type number"],
+  ["abc", "another list of strings"],
+  [undefined, "another list of strings"],
+  [16, "another list of strings"],
   [[1], "must be a string, not of type number"],
   [[""], "must not be empty"],
   [["\uD800"], "surrogate"],

@@ -1,7 +1,7 @@
 /** `ready` does not resolve while a recipe's node may be gone. */
 import { expect, test } from "vitest";
 import { Perms } from "../../core/client/index.ts";
-import { GroupMember, PersistentNode, RegisteredService, Sessions } from "../../recipes/index.ts";
+import { GroupMember, PersistentNode, RegisteredService, Sessions, TreeCache } from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
 import { costOf } from "./cost.ts";
 
@@ -81,7 +81,6 @@ test.each(Object.keys(RECIPES))("%s: ready rejects as soon as the recipe or its 
 
 test("calls of ready share one confirmation, and need none soon after a write", () =>
   alone(async (world, sessions, zk) => {
-    // A node that may not be read can be confirmed too.
     const acl = [{ scheme: "world", id: "anyone", perms: Perms.ALL }];
     const node = new PersistentNode(sessions, NODE, "", { acl });
     await node.ready();
@@ -89,9 +88,28 @@ test("calls of ready share one confirmation, and need none soon after a write", 
     const cost = costOf(zk);
     await node.ready();
     expect(cost.requests).toBe(0);
+    // A node that may not be read can be confirmed too.
     await zk.setACL(NODE, [{ ...acl[0], perms: Perms.WRITE }]);
     await world.sleep(SESSION);
     await Promise.all([node.ready(), node.ready()]);
     await node.ready();
     expect(cost.requests).toBe(1);
+  }));
+
+test("ready waits for a node that was deleted while its write waited for a cache", () =>
+  alone(async (world, sessions, zk) => {
+    const node = new PersistentNode(sessions, NODE, "one");
+    await node.ready();
+    await using other = await world.connect();
+    const loaded = Promise.withResolvers();
+    const getChildren = zk.getChildren.bind(zk);
+    zk.getChildren = (...args) => loaded.promise.then(() => getChildren(...args));
+    await using _cache = new TreeCache(sessions, "/app");
+    await world.sleep(20);
+    const ready = Promise.all([node.setData("two"), node.ready().then(() => world.tree().has(NODE))]);
+    await world.until(() => world.tree().get(NODE).data === "two");
+    await other.delete(NODE);
+    await world.sleep(20);
+    loaded.resolve();
+    expect(await ready).toEqual([undefined, true]);
   }));

@@ -3,6 +3,7 @@ import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import vm from "node:vm";
 import { trip, USE_DEADLINE } from "../../sim/world/kernel/tripwires.ts";
+import { isInRecipe } from "./call-origins.ts";
 import { isInLoadedFile } from "./modules/loaded-files.ts";
 import { Origin, userLine } from "./origin.ts";
 import { wrap } from "./patch.ts";
@@ -41,8 +42,7 @@ class SimulatedTimer {
     return this.#setRef(true);
   }
   unref(): this {
-    // Node's own timers, such as those of `fetch`, only close idle connections.
-    this.#isBackground ??= this.#delay >= BACKGROUND_MIN && callers(1)[0]?.startsWith("node:") === false;
+    this.#isBackground ??= this.#delay >= BACKGROUND_MIN && mayHoldWork(callers(1)[0]);
     return this.#setRef(false);
   }
   hasRef(): boolean {
@@ -288,4 +288,9 @@ function simulatedDate(Real: DateConstructor): DateConstructor {
 
 function replace(owner: object, name: string | symbol, value: unknown): void {
   Object.defineProperty(owner, name, { value, configurable: true, writable: true, enumerable: false });
+}
+
+/** Node's own timers, such as those of `fetch`, only close idle connections. Those of the recipes clean up or warn. */
+function mayHoldWork(site: string | undefined): boolean {
+  return site !== undefined && !site.startsWith("node:") && !isInRecipe(site);
 }
