@@ -194,8 +194,9 @@ export class PacedReads {
         else if (result.type === "error") reads[index]!.reject(result.error);
       }
     } catch (error) {
-      // The request may be too long for the client's limit.
-      if (isZooKeeperError(error, "BADARGUMENTS")) await Promise.all(reads.map((read) => this.#sendAlone(read)));
+      // The request is too long, or nodes have grown beyond a server's limit on the reply.
+      if (isZooKeeperError(error, "BADARGUMENTS", "MARSHALLINGERROR"))
+        await Promise.all(reads.map((read) => this.#sendAlone(read)));
       else for (const read of reads) read.reject(error);
     }
   }

@@ -146,31 +146,34 @@ async function createAll(world, paths, data = "x") {
 }
 const childrenOf = (parent, count) => Array.from({ length: count }, (_, index) => `${parent}/${index}`);
 
-test.each(["TreeCache", "a SharedValue for each node"])(
-  "%s: nodes that all grow between their measurement and their read keep the lock",
-  (reader) =>
-    simulate(OPTIONS, async (world) => {
-      const paths = childrenOf("/tree", 130);
-      await createAll(world, ["/tree", ...paths]);
-      await inSession(world, true, async (sessions, zk) => {
-        const grow = async ({ connect }) => {
-          await using other = await connect({ sessionTimeout: SESSION });
-          await Promise.all(paths.map((path) => other.setData(path, new Uint8Array(100_000))));
-        };
-        const exists = zk.exists.bind(zk);
-        zk.exists = (path, options) => {
-          if (path !== paths.at(-1)) return exists(path, options);
-          zk.exists = exists;
-          return exists(path, options).finally(() => world.process("writer", grow).done);
-        };
-        world.strike({ kind: "narrow", from: "server1", to: "test", bytesPerMilli: 1250, lasts: 500_000 });
-        const states = [];
-        zk.onState((state) => states.push(state));
-        const lengthOf = READERS[reader](sessions, paths);
-        while (!paths.every((path) => lengthOf(path) === 100_000)) await world.sleep(200);
-        expect(states).toEqual(["connecting", "connected"]);
-      });
-    }),
+test.each([
+  ["TreeCache", 100_000],
+  // Together they exceed the server's limit on the reply to a multiRead.
+  ["TreeCache", 140_000],
+  ["a SharedValue for each node", 100_000],
+])("%s: nodes that all grow to %i bytes between their measurement and their read keep the lock", (reader, bytes) =>
+  simulate(OPTIONS, async (world) => {
+    const paths = childrenOf("/tree", 130);
+    await createAll(world, ["/tree", ...paths]);
+    await inSession(world, true, async (sessions, zk) => {
+      const grow = async ({ connect }) => {
+        await using other = await connect({ sessionTimeout: SESSION });
+        await Promise.all(paths.map((path) => other.setData(path, new Uint8Array(bytes))));
+      };
+      const exists = zk.exists.bind(zk);
+      zk.exists = (path, options) => {
+        if (path !== paths.at(-1)) return exists(path, options);
+        zk.exists = exists;
+        return exists(path, options).finally(() => world.process("writer", grow).done);
+      };
+      world.strike({ kind: "narrow", from: "server1", to: "test", bytesPerMilli: 1250, lasts: 500_000 });
+      const states = [];
+      zk.onState((state) => states.push(state));
+      const lengthOf = READERS[reader](sessions, paths);
+      while (!paths.every((path) => lengthOf(path) === bytes)) await world.sleep(200);
+      expect(states).toEqual(["connecting", "connected"]);
+    });
+  }),
 );
 
 test.each([
