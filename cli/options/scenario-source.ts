@@ -30,7 +30,7 @@ export interface Source {
   readonly scenario: Scenario;
   /** The failure that the file recorded, if any. */
   readonly failure?: RecordedFailure | undefined;
-  /** The planted bugs of a run page, which has them even if its run passed. */
+  /** The planted bugs of a run that passed. */
   readonly mutants?: readonly MutantName[];
   readonly isSeed?: true;
   readonly warnings?: readonly string[];
@@ -121,7 +121,7 @@ function fromPage(html: string): Source {
     ...(shown.subjects && { subjects: shown.subjects }),
   };
   const file = writeFailure(scenario, mutants, { violation, hash: Number.parseInt(hash, 16) }, VERSION);
-  return { ...readFailure(file), mutants: [...mutants] };
+  return readFailure(file);
 }
 
 /** The bugs of `--mutant`, or else those that the file recorded; none with `--no-mutant`. Throws a {@link UsageError}. */

@@ -30,6 +30,7 @@ export const SUBJECTS: v.ExactOptionalSchema<v.GenericSchema<unknown, Subjects>,
 );
 
 const FILE = v.object({
+  mutants: v.exactOptional(v.array(oneOf(MUTANT_NAMES))),
   failure: v.optional(
     exactly({
       build: text,
@@ -48,7 +49,7 @@ export function writeFailure(
   version: string,
 ): string {
   const written = writeScenario(scenario);
-  if (violation === undefined) return written;
+  if (violation === undefined) return withMutants(written, [...mutants]);
   const failure: RecordedFailure = {
     build: `${version}+${fingerprint()}`,
     mutants: [...mutants],
@@ -56,12 +57,25 @@ export function writeFailure(
     hash: hash.toString(16),
     scenarioHash: hashOf(scenario),
   };
-  const head = JSON.stringify({ version: FORMAT_VERSION, failure }, undefined, 2).slice(0, -2);
+  return withFields(written, { version: FORMAT_VERSION, failure });
+}
+
+/** A run that has passed has no `failure` to hold its planted bugs. */
+function withMutants(written: string, mutants: readonly string[]): string {
+  return mutants.length === 0 ? written : withFields(written, { mutants });
+}
+
+function withFields(written: string, fields: object): string {
+  const head = JSON.stringify(fields, undefined, 2).slice(0, -2);
   return `${head}${written.includes('"') ? "," : ""}${written.slice(1)}`;
 }
 
 /** Reads any scenario file. Throws a {@link ScenarioError}. */
-export function readFailure(json: string): { scenario: Scenario; failure?: RecordedFailure | undefined } {
+export function readFailure(json: string): {
+  scenario: Scenario;
+  failure?: RecordedFailure | undefined;
+  mutants?: readonly MutantName[];
+} {
   return { scenario: readScenario(json), ...read(FILE, parseJson(json), (message) => new ScenarioError(message)) };
 }
 
@@ -74,12 +88,13 @@ export function isAsWritten(json: string): boolean {
     const {
       version: _version,
       failure,
+      mutants = [],
       ...fields
-    } = JSON.parse(json) as { version?: number; failure?: RecordedFailure };
+    } = JSON.parse(json) as { version?: number; failure?: RecordedFailure; mutants?: string[] };
     const scenario = readScenario(json);
     if (failure !== undefined) return failure.scenarioHash === hashOf(scenario);
     // The first spread keeps the order of the file's keys, and the last one that of the keys inside them.
-    const isSameLayout = json === writeScenario({ ...fields, ...scenario, ...fields });
+    const isSameLayout = json === withMutants(writeScenario({ ...fields, ...scenario, ...fields }), mutants);
     return isSameLayout && !/"(?:repeat|\$schema)":/.test(json);
   } catch {
     return false;

@@ -9,7 +9,7 @@ import type { ClientPlan, Scenario, ScenarioFault } from "./scenario.ts";
 /** The lines of each key's description. */
 type Keys<Name extends string = string> = Readonly<Record<Name, readonly string[]>>;
 
-const SCENARIO: Keys<keyof Scenario | "failure"> = {
+const SCENARIO: Keys<keyof Scenario | "failure" | "mutants"> = {
   name: ["The name in timelines and file names."],
   about: ["A description in one line."],
   seed: ["The seed that decides latencies and the sizes of TCP segments."],
@@ -161,7 +161,10 @@ const SCENARIO: Keys<keyof Scenario | "failure"> = {
     "- `hash`: the trace hash of the run.",
     "- `scenarioHash`: a hash of the scenario, which shows whether someone changed it.",
     "",
-    "A file without `version` records no planted bug, so pass its `--mutant` on the command line.",
+    "A file without `version` or `mutants` records no planted bug, so pass its `--mutant` on the command line.",
+  ],
+  mutants: [
+    "The planted bugs of a saved run that passed. `replay` plants them, unless you pass `--no-mutant` or `--mutant`.",
   ],
 };
 

@@ -92,7 +92,7 @@ type ScenarioFile = Omit<Scenario, "network" | "disk" | "clocks"> & {
   readonly network: object;
   readonly disk: object;
   readonly clocks: readonly object[];
-} & Partial<Record<"version" | "failure" | "$schema", unknown>>;
+} & Partial<Record<"version" | "failure" | "mutants" | "$schema", unknown>>;
 
 /** Ten minutes. */
 const RECONNECT_DELAY_MAX = 600_000;
@@ -159,7 +159,7 @@ const SCENARIO = {
 };
 
 /** The fields that `scenario` knows. The compiler checks that a file can have each of them. */
-const FILE_ONLY = { version: true, failure: true, $schema: true } as const;
+const FILE_ONLY = { version: true, failure: true, mutants: true, $schema: true } as const;
 /** Includes the fields that only a file has, since a program may run a file that it has parsed itself. */
 export const SCENARIO_FIELDS: OptionNames<Scenario> = { ...namesOf(SCENARIO, {}), ...FILE_ONLY };
 export const CLIENT_FIELDS: OptionNames<ClientPlan> = namesOf(CLIENT, {});
@@ -170,6 +170,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   ...SCENARIO,
   version: v.optional(v.pipe(count, v.maxValue(FORMAT_VERSION, TOO_NEW))),
   failure: v.optional(v.unknown()),
+  mutants: v.optional(v.array(text)),
   $schema: v.optional(text),
 });
 
@@ -185,7 +186,7 @@ export function readScenario(json: string): Scenario {
     throw new ScenarioError(`this is not JSON: ${(error as Error).message}`, { cause: error });
   }
   const file = read(SCENARIO_FILE, input, (problems) => new ScenarioError(problems));
-  const { version: _version, failure: _failure, $schema: _schema, ...output } = file;
+  const { version: _version, failure: _failure, mutants: _mutants, $schema: _schema, ...output } = file;
   const scenario = filledIn(output);
   const problems = [...problemsOf(scenario)];
   if (problems.length > 0) throw new ScenarioError(formatProblems(problems));

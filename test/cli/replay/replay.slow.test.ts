@@ -163,6 +163,17 @@ test("replay --step: Enter shows one line, a number N lines, q quits; state chan
   ]);
 });
 
+test("replay --save keeps the planted bug of a run that passes, in a file that it may replace", async () => {
+  rmSync(file, { force: true });
+  for (const _ of [1, 2])
+    expect(await run("leader-crashes-before-reply", { mutant: ["diff-when-absent"], save: file })).toBe(0);
+  expect(out + err).not.toMatch(/copy|kept/);
+  out = "";
+  expect([await run(file), out]).toEqual([0, expect.stringContaining("planted bug diff-when-absent")]);
+  writeFileSync(file, readFileSync(file, "utf8").replace("diff-when-absent", "no-such-bug"));
+  expect([await run(file), err]).toEqual([2, expect.stringContaining("mutants.0")]);
+});
+
 test("replay of a saved failure says whether it reproduced, and why the run differs if it does", async () => {
   rmSync(file, { force: true });
   await run("power-loss-at-current-epoch-write", { mutant: ["epoch-before-log"], save: file });
