@@ -50,10 +50,12 @@ async function openStatusPage(...options: string[]) {
 }
 
 test("the status page shows members, lag, sessions and load, reflects failures, and leaks no znode data", async () => {
-  const { text, problems, url, own, others } = await openStatusPage("--set", "syncLimit=100");
+  const { page, text, problems, url, own, others } = await openStatusPage("--set", "syncLimit=100");
   const [slow, other] = others;
   const zk = await connect(own.address!);
   await text("dl").toContain("Sessions 1 ");
+  await text("header.passed").toMatch(/Figures from [01] s ago/);
+  await eventually(() => page.title()).toContain(`Server ${own.id}: leader`);
   await text("tbody").toMatch(/ connected 0.* connected 0/);
 
   process.kill(slow!.pid, "SIGSTOP");
@@ -72,6 +74,20 @@ test("the status page shows members, lag, sessions and load, reflects failures, 
   expect(problems).toEqual([]);
   process.kill(own.pid, "SIGKILL");
   await text("h1").toBe("The server does not answer");
+  await text("header.failed").toMatch(/Last answer [2-9] s ago/);
+});
+
+test("the status page of a server that hangs is not green, also while it shows another member", async () => {
+  const { page, text, own } = await openStatusPage();
+  process.kill(own.pid, "SIGSTOP");
+  try {
+    await text("header.stale").toMatch(/Figures from [2-9] s ago/);
+    await text("[role=note]").toContain("Until it does, this page shows server");
+    await text("header.failed").toContain("Figures from");
+    await eventually(() => page.title()).toContain(`Server ${own.id}: no answer`);
+  } finally {
+    process.kill(own.pid, "SIGKILL");
+  }
 });
 
 fullTest("the status page fits a phone, and after its server is killed shows and links the new leader", async () => {

@@ -1,6 +1,7 @@
 /** The status page of a real server. It polls the admin command `status` and keeps the last minutes in the browser. */
 import type { VNode } from "preact";
 import { render } from "preact";
+import { useEffect, useState } from "preact/hooks";
 import { Plot } from "./plot.tsx";
 import { useSamples } from "./status-samples.ts";
 import type { Status } from "./status-samples.ts";
@@ -13,6 +14,9 @@ const TILES = {
   Watches: "watch_count",
   "Outstanding requests": "outstanding_requests",
 };
+
+/** A healthy server's figures are about a second old at most. */
+const STALE_SECONDS = 1;
 
 function App(): VNode {
   const samples = useSamples();
@@ -28,12 +32,21 @@ function App(): VNode {
   const ratio = (a: number[], b: number[]): number[] => a.map((value, i) => value / b[i]!);
   const rate = (name: string): number[] => ratio(growth(gauge(`cnt_${name}`)), growth(times));
   const mean = (name: string): number[] => ratio(growth(gauge(`sum_${name}`)), growth(gauge(`cnt_${name}`)));
+  const answeredAt = samples.findLast((sample) => sample.status !== undefined)?.at;
+  const age = useAge(answeredAt);
+  const isUp = status !== undefined && status === own;
+  // A server that hangs takes some seconds to count as dead.
+  const tone =
+    samples.length === 0 || (isUp && age! > STALE_SECONDS) ? "stale" : isUp && status.last_zxid ? "passed" : "failed";
+  const member = own && `Server ${own.server_id}: ${isUp ? own.server_state : "no answer"} – `;
+  useEffect(() => void (document.title = `${member ?? ""}Vivarium at ${location.host}`), [member]);
   const silence = samples.length === 0 ? "Loading…" : "The server does not answer";
   return (
     <>
-      <header class={status?.last_zxid ? "passed" : "failed"}>
+      <header class={tone}>
         <small>
           <span>Vivarium at {location.host}</span>
+          <span>{age !== undefined && `${status ? "Figures from" : "Last answer"} ${formatAge(age)} ago`}</span>
           <span>{status?.version}</span>
         </small>
         <h1>{status ? `Server ${status.server_id}: ${status.server_state}` : silence}</h1>
@@ -87,6 +100,21 @@ function App(): VNode {
       </main>
     </>
   );
+}
+
+/** The whole seconds since a Unix time. They count on while a request is under way. */
+function useAge(since: number | undefined): number | undefined {
+  const [, setTicks] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => setTicks((ticks) => ticks + 1), 1000);
+    return () => clearInterval(timer);
+  }, [since]);
+  return since === undefined ? undefined : Math.max(0, Math.floor(Date.now() / 1000 - since));
+}
+
+function formatAge(seconds: number): string {
+  if (seconds < 120) return `${seconds} s`;
+  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
 }
 
 /** The page's own server does not answer. */
