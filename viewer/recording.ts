@@ -25,18 +25,29 @@ export interface Recording {
   readonly violation?: RecordedViolation | undefined;
   /** Paragraphs. Without a violation, the first is the page's headline. */
   readonly verdict?: readonly string[];
+  /** Why `replay` fails the run although it has no violation. */
+  readonly failure?: string | undefined;
   /** What the clients suffered, in sentences. */
   readonly impact?: readonly string[] | undefined;
+  /** For each sentence of `impact`, a line for each client that it concerns. */
+  readonly affected?: readonly (readonly Line[])[] | undefined;
   readonly strip?: Strip | undefined;
   /** Without a violation, the page opens on the run up to `until`, with the instant `at` selected. */
   readonly opening?: { readonly until: number; readonly at: number } | undefined;
-  readonly timeline?: readonly { readonly at: number; readonly text: string }[];
+  readonly timeline?: readonly Line[];
   /** In order of time. */
   readonly states?: readonly StateChange[];
   /** Warnings, shown above the diagram. */
   readonly notes?: readonly string[];
   /** The trace hash of a simulated run, in hexadecimal. */
   readonly hash?: string;
+}
+
+export interface Line {
+  readonly at: number;
+  readonly text: string;
+  /** The `id` of the item that it tells of. */
+  readonly item?: number | undefined;
 }
 
 /** What the clients suffered, over time. Each list is in order of time. */
@@ -92,6 +103,10 @@ export interface Item {
   readonly zxid?: string;
   /** A `step` is numbered and listed as a cause of the violation; `related` is only highlighted. */
   cause?: "step" | "related";
+  /** Set if a line refers to it. */
+  id?: number;
+  /** Further words that find it in a search: those with which the impact and the strip count it. */
+  readonly keywords?: string;
 }
 
 export type Table = "status" | "tree" | "log" | "sessions";
@@ -170,4 +185,9 @@ export function firstIndex<T>(sorted: ArrayLike<T>, holds: (value: T) => boolean
     else low = middle + 1;
   }
   return low;
+}
+
+/** The cause that broke the rule. A time limit that runs out has none. */
+export function violatingItemOf(items: readonly Item[], violationAt: number | undefined): Item | undefined {
+  return items.findLast(({ cause, at }) => cause === "step" && at === violationAt);
 }

@@ -7,6 +7,7 @@ import type { Violation } from "../../sim/run/report.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { EXPECTED_RESULT } from "../../sim/workload/expect.ts";
 import { formatFault } from "../../sim/faults/table.ts";
+import { formatUnmetFaults } from "../../sim/run/account-notes.ts";
 import type { departuresOf } from "../../sim/run/account-notes.ts";
 import { uncheckedResultsIn } from "../../sim/run/results/unchecked.ts";
 import type { Impact } from "../../sim/timeline/impact/impact.ts";
@@ -117,7 +118,7 @@ function unmetFaultsOf({ violation, departures }: FinishedRun): FinishedRun["dep
 
 function formatUnmet(run: FinishedRun): string | false {
   const unmetFaults = unmetFaultsOf(run);
-  return unmetFaults.length > 0 && `${plural(unmetFaults.length, "fault")} did not happen as written`;
+  return unmetFaults.length > 0 && formatUnmetFaults(unmetFaults.length);
 }
 
 function limitsOf(run: FinishedRun): string[] {

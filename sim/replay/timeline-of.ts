@@ -14,13 +14,13 @@ import { formatImpact } from "../timeline/impact/format.ts";
 import type { Outcome } from "../timeline/impact/outcomes.ts";
 import { RequestLog } from "../workload/request-log.ts";
 
-/** api/functions.ts describes it. */
+/** api/functions.ts describes it. `log` receives the events that the lines are about. */
 export function timelineOf(
   scenario: Scenario,
   options: TimelineOptions = {},
+  log: EventLog = new EventLog(),
 ): Timeline &
   Required<Pick<Ending, "missed">> & { readonly measured: Impact | undefined; readonly outcomes: readonly Outcome[] } {
-  const log = new EventLog();
   let records: Records | undefined;
   const report = runScenario(scenario, {
     ...options,

@@ -73,3 +73,8 @@ function note<T>(noun: string, what: string, items: readonly T[], format: (item:
   const more = items.length > LISTED_MAX ? [`${items.length - LISTED_MAX} more`] : [];
   return [`${plural(items.length, noun)} ${what}: ${[...items.slice(0, LISTED_MAX).map(format), ...more].join("; ")}.`];
 }
+
+/** Why a written scenario fails although no invariant is violated. */
+export function formatUnmetFaults(count: number): string {
+  return `${plural(count, "fault")} did not happen as written`;
+}

@@ -16,6 +16,7 @@ import type { RoleName, SyncMode } from "../../core/actor.ts";
 import { DefaultMap } from "../base/default-map.ts";
 
 interface Sync {
+  readonly subject: RunEvent;
   readonly at: Micros;
   /** When it received the last txn up to `zxid`. */
   until: Micros;
@@ -32,7 +33,7 @@ interface Server {
   pending: number[];
   last: number;
   /** An election result that has not been printed yet. */
-  elected: { readonly at: Micros; readonly leader: string } | undefined;
+  elected: (RunEvent & { readonly leader: string }) | undefined;
   chosen: string;
   /** A synchronization that has not been printed yet. */
   sync: Sync | undefined;
@@ -42,6 +43,7 @@ interface Server {
 
 /** A new epoch's leader, its last zxid (`tip`) and its initial followers. */
 interface NewEpoch {
+  readonly subject: RunEvent | undefined;
   readonly at: Micros;
   readonly leader: string;
   readonly epoch: number;
@@ -74,6 +76,8 @@ export class TimelineBuilder {
   readonly #isStandalone: boolean;
   #interval: Interval;
   #newEpoch: NewEpoch | undefined;
+  /** The event that is being handled. */
+  #event: RunEvent | undefined;
 
   /** An interval with more than `listedMax` requests only counts them. */
   constructor(operations: Operations, listing: Listing, calmAt: Micros, listedMax: number, isStandalone: boolean) {
@@ -95,6 +99,7 @@ export class TimelineBuilder {
   #on(event: RunEvent): void {
     const { at } = event;
     const interval = this.#interval;
+    this.#event = event;
     switch (event.kind) {
       case "fault":
         return this.#onFault(event, this.#listing.weightOf(event));
@@ -105,21 +110,21 @@ export class TimelineBuilder {
       case "closed":
         // A learner that has exited or elected another leader has its own line.
         if (event.learner !== undefined && this.#servers.of(event.learner).chosen !== event.host) return;
-        return interval.add(at, `${event.host} ${event.text}`, "turn", aboutClosed(event.host, event.client));
+        return this.#add(at, `${event.host} ${event.text}`, "turn", aboutClosed(event.host, event.client));
       case "visited":
-        return interval.add(at, `${event.host} ${event.text}`, this.#listing.weightOf(event), {
+        return this.#add(at, `${event.host} ${event.text}`, this.#listing.weightOf(event), {
           topic: event.topic,
           clients: [event.host],
         });
       case "unsent":
       case "repair":
-        return interval.add(at, `${event.host} ${event.text}`, "key");
+        return this.#add(at, `${event.host} ${event.text}`, "key");
       case "said":
         if (event.host === OPERATOR) return this.#milestone(at, `the operator ${event.text}`, "key");
-        return interval.add(at, `${event.host}: ${event.text}`, this.#listing.weightOf(event));
+        return this.#add(at, `${event.host}: ${event.text}`, this.#listing.weightOf(event));
       case "connected": {
         const { connection } = event;
-        interval.connected(connection, this.#sessions.has(connection.session));
+        interval.connected(event, this.#sessions.has(connection.session));
         return void this.#sessions.add(connection.session);
       }
       case "asked":
@@ -129,7 +134,7 @@ export class TimelineBuilder {
         interval.part(at, this.#operations.ofCall(event.call)).answered = true;
         return;
       case "told":
-        return interval.watchFired(event.connection, event.event);
+        return interval.watchFired(event);
       case "established":
         return this.#onEstablished(at, event.host, event.epoch, event.zxid);
       case "activated":
@@ -169,15 +174,15 @@ export class TimelineBuilder {
     if (leader === host) return this.#milestone(at, `${host} stops leading: ${reason}`, "turn", LEADER);
     if (leader === "") return this.#onFailedAttempt(at, host, role, reason);
     if (this.#servers.of(leader).leader !== leader) return;
-    this.#interval.add(at, `${host} stops following ${leader}: ${reason}`);
+    this.#add(at, `${host} stops following ${leader}: ${reason}`);
   }
 
   /** The server leaves a role in which it has not served. */
   #onFailedAttempt(at: Micros, host: string, role: RoleName, reason: string): void {
-    if (role === "leading") return this.#interval.add(at, `${host} fails to lead: ${reason}`);
+    if (role === "leading") return this.#add(at, `${host} fails to lead: ${reason}`);
     const verb = VERBS[role];
     const { chosen } = this.#servers.of(host);
-    if (verb !== undefined) this.#interval.add(at, `${host} fails to ${verb} ${chosen || "its leader"}: ${reason}`);
+    if (verb !== undefined) this.#add(at, `${host} fails to ${verb} ${chosen || "its leader"}: ${reason}`);
   }
 
   #onStep(event: RunEvent & { readonly host: string }, server: Server): void {
@@ -187,10 +192,10 @@ export class TimelineBuilder {
       if (event.zxid > 0) this.#milestone(at, `${host} restarts with last zxid ${formatZxid(event.zxid)}`);
     } else if (event.kind === "elected") {
       server.chosen = event.leader;
-      server.elected = { at, leader: event.leader };
+      server.elected = event;
     } else if (event.kind === "synced") {
       const { how, zxid, reported = formatZxid(server.last) } = event;
-      server.sync = { at, until: at, how, zxid, reported, gained: [] };
+      server.sync = { subject: event, at, until: at, how, zxid, reported, gained: [] };
       if (how !== "diff") server.last = zxid;
     }
     if (event.kind !== "txn") return;
@@ -226,7 +231,7 @@ export class TimelineBuilder {
     if (voters === undefined || this.#configurations.has(version)) return;
     this.#configurations.add(version);
     const quorum = `quorum ${Math.floor(voters.length / 2) + 1} of ${voters.length}`;
-    this.#interval.add(
+    this.#add(
       at,
       `${host} activates configuration ${formatZxid(version)}: voters {${voters.join(", ")}}, ${quorum}`,
       "key",
@@ -238,7 +243,7 @@ export class TimelineBuilder {
     this.#leaders.set(epoch, leader);
     for (const server of this.#servers.values()) if (server.elected?.leader === leader) server.elected = undefined;
     this.#close();
-    this.#newEpoch = { at, leader, epoch, tip, followers: [], more: [] };
+    this.#newEpoch = { subject: this.#event, at, leader, epoch, tip, followers: [], more: [] };
   }
 
   #onServing(at: Micros, host: string, role: RoleName, epoch: number): void {
@@ -252,15 +257,18 @@ export class TimelineBuilder {
     const verb = role === "observing" ? "observes" : "follows";
     if (this.#newEpoch !== undefined && at - this.#newEpoch.at > TOGETHER) this.#addNewEpoch();
     const leader = server.leader || `the leader of epoch ${epoch}`;
-    if (this.#newEpoch?.leader !== leader) return this.#interval.add(at, `${host} ${verb} ${leader}${first}`);
+    if (this.#newEpoch?.leader !== leader) return this.#add(at, `${host} ${verb} ${leader}${first}`);
     if (first === "" && verb === "follows") this.#newEpoch.followers.push(host);
     else this.#newEpoch.more.push(`${host} ${verb}${first}`);
   }
 
+  #add(at: Micros, text: string, weight: Weight = "turn", about: About & { readonly until?: Micros } = {}): void {
+    this.#interval.add(at, text, weight, { subject: this.#event, ...about });
+  }
   #milestone(at: Micros, text: string, weight: Weight = "turn", about: About = {}): void {
     this.#addUnfinished();
     this.#close();
-    this.#lines.push({ at, text, weight, ...about });
+    this.#lines.push({ at, text, weight, subject: this.#event, ...about });
   }
   #close(): void {
     this.#addNewEpoch();
@@ -270,32 +278,35 @@ export class TimelineBuilder {
 
   #addNewEpoch(): void {
     if (this.#newEpoch === undefined) return;
-    const { at, leader, epoch, tip, followers, more } = this.#newEpoch;
+    const { subject, at, leader, epoch, tip, followers, more } = this.#newEpoch;
     const having = tip > 0 ? ` with last zxid ${formatZxid(tip)}` : "";
     const clauses = [`${leader} leads epoch ${epoch}${having}`];
     if (followers.length > 0)
       clauses.push(`${list(followers.toSorted(byName))} follow${followers.length === 1 ? "s" : ""}`);
-    this.#interval.add(at, [...clauses, ...more].join("; "), "turn", ELECTION);
+    this.#add(at, [...clauses, ...more].join("; "), "turn", { ...ELECTION, subject });
     this.#newEpoch = undefined;
   }
 
   /** Prints the elections and synchronizations that a milestone interrupts. */
   #addUnfinished(): void {
     const voters = new Map<string, string[]>();
+    const subjects = new Map<string, RunEvent>();
     let when = 0;
     for (const [host, server] of this.#servers) {
       const { elected, sync } = server;
       if (elected !== undefined) {
         when = Math.max(when, elected.at);
+        subjects.set(elected.leader, elected);
         voters.set(elected.leader, [...(voters.get(elected.leader) ?? []), host]);
       }
       if (sync !== undefined)
-        this.#interval.add(sync.at, `${host} ${formatSyncing(sync)}`, "turn", { until: sync.until });
+        this.#add(sync.at, `${host} ${formatSyncing(sync)}`, "turn", { until: sync.until, subject: sync.subject });
       server.elected = undefined;
       server.sync = undefined;
     }
     for (const [leader, hosts] of voters) {
-      this.#interval.add(when, `${list(hosts.toSorted(byName))} elect${hosts.length === 1 ? "s" : ""} ${leader}`);
+      const text = `${list(hosts.toSorted(byName))} elect${hosts.length === 1 ? "s" : ""} ${leader}`;
+      this.#add(when, text, "turn", { subject: subjects.get(leader) });
     }
   }
 }

@@ -42,6 +42,8 @@ export type Topic =
 export interface About {
   readonly topic?: Topic | undefined;
   readonly clients?: readonly string[];
+  /** What the line begins with. */
+  readonly subject?: RunEvent | Operation | undefined;
 }
 /** Its `until` is exact. The finished timeline drops one that is close to `at`. */
 export type TopicLine = Line & About;
@@ -118,17 +120,19 @@ export class Interval {
     }
     return part;
   }
-  connected({ began: at, client, server }: Connection, isResumed: boolean): void {
+  connected(subject: RunEvent & { readonly connection: Connection }, isResumed: boolean): void {
+    const { began: at, client, server } = subject.connection;
     const none = (): Arrivals["began"] => new DefaultMap(() => new Set());
     if (at - (this.#arrivals.at(-1)?.at ?? -Infinity) > TOGETHER)
-      this.#arrivals.push({ at, until: at, began: none(), resumed: none() });
+      this.#arrivals.push({ at, until: at, subject, began: none(), resumed: none() });
     const arrivals = this.#arrivals.at(-1)!;
     arrivals.until = at;
     arrivals[isResumed ? "resumed" : "began"].of(server).add(client);
   }
-  watchFired({ client }: Connection, { at, type, path }: ReceivedEvent): void {
-    const text = `${client} receives ${eventName(type)} ${path}`;
-    this.#events.push({ at, text, weight: "minor", rank: RANK.received });
+  watchFired(subject: RunEvent & { readonly connection: Connection; readonly event: ReceivedEvent }): void {
+    const { at, type, path } = subject.event;
+    const text = `${subject.connection.client} receives ${eventName(type)} ${path}`;
+    this.#events.push({ at, text, subject, weight: "minor", rank: RANK.received });
   }
 
   lines({ isKey, isStep, isUnanswered }: Listing): TopicLine[] {
@@ -179,11 +183,12 @@ function splitLateCopies(part: Part): Part[] {
 interface Arrivals extends Record<"began" | "resumed", DefaultMap<string, Set<string>>> {
   readonly at: Micros;
   until: Micros;
+  readonly subject: RunEvent;
 }
 
-function lineOfArrivals({ at, until, began, resumed }: Arrivals): RankedLine {
+function lineOfArrivals({ at, until, subject, began, resumed }: Arrivals): RankedLine {
   const text = [formatArrivals(began, CONNECT), formatArrivals(resumed, RECONNECT)].filter(Boolean).join("; ");
-  const line = { at, until, text, weight: "minor", rank: RANK.received } as const;
+  const line = { at, until, text, subject, weight: "minor", rank: RANK.received } as const;
   const clients = [...began.values(), ...resumed.values()].flatMap((names) => [...names]);
   return { ...line, clients, topic: began.size > 0 ? "connect" : "reconnect" };
 }
@@ -281,6 +286,7 @@ function lineOf(part: Part, weight: Weight = "minor"): RankedLine {
   const line = {
     ...covering([part, ...part.copies]),
     text: format(part),
+    subject: part.operation,
     weight,
     rank: isReply ? RANK.received : RANK.sent,
   };

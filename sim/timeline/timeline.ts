@@ -15,7 +15,8 @@ import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
 import { formatPlantedBugs } from "./planted-bugs.ts";
 import { Operations } from "./operations.ts";
-import type { Line, Weight } from "./interval.ts";
+import type { Line, TopicLine, Weight } from "./interval.ts";
+import { withSubject } from "./line-subjects.ts";
 import { ServerStates } from "./server-states.ts";
 import { TOGETHER } from "./span.ts";
 import { TimelineBuilder } from "./builder.ts";
@@ -164,8 +165,8 @@ export function buildTimeline(
   };
 }
 
-function publicFieldsOf({ at, text, weight, until = at }: Line): Line {
-  return { at, text, weight, ...(until - at > TOGETHER && { until }) };
+function publicFieldsOf({ at, text, weight, subject, until = at }: TopicLine): Line {
+  return withSubject({ at, text, weight, ...(until - at > TOGETHER && { until }) }, subject);
 }
 
 /** Adds a line for a violated invariant, after the others of its millisecond. A user's own property gets none. */
@@ -174,7 +175,8 @@ function withViolation(lines: readonly Line[], violation: Violation | undefined)
   const since = violation.at * MICROS_PER_MILLI;
   const last = lines.findLastIndex(({ at }) => at < since + MICROS_PER_MILLI);
   const at = Math.max(since, lines[last]?.at ?? 0);
-  return lines.toSpliced(last + 1, 0, { at, text: `violation of ${labelOf(violation.invariant)}`, weight: "key" });
+  const line: Line = { at, text: `violation of ${labelOf(violation.invariant)}`, weight: "key" };
+  return lines.toSpliced(last + 1, 0, withSubject(line, "violation"));
 }
 
 function formatWrongStep(step: Violation | undefined): string[] {

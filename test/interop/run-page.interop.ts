@@ -1,58 +1,32 @@
 /** Run pages in Chromium, written by the built command. Every test also fails on a console error or a network request. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
-import { pathToFileURL } from "node:url";
-import type { Page } from "playwright-core";
-import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { scenarioOf } from "../../sim/explore/explore-seed.ts";
 import { runScenario } from "../../sim/index.ts";
 import { renderPage } from "../../viewer/html.ts";
 import { ITEMS_MAX } from "../../viewer/recording.ts";
-import { launchBrowser } from "../support/browser.ts";
-import { runNode, runVivarium } from "../support/launch.ts";
+import { runNode } from "../support/launch.ts";
 import { ROOT } from "../support/project.ts";
 import { fullTest, sized } from "../support/size.ts";
+import {
+  address,
+  cwd,
+  enter,
+  eventually,
+  open,
+  page,
+  picture,
+  problems,
+  tab,
+  text,
+  useBrowser,
+  vivarium,
+  write,
+} from "./support/run-page.ts";
 
-const cwd = mkdtempSync(path.join(tmpdir(), "vivarium-page-"));
-const vivarium = (line: string, env = {}) => runVivarium(line.split(" "), { cwd, env });
-const write = (file: string, text: string) => writeFileSync(path.join(cwd, file), text, { mode: 0o755 });
+useBrowser();
 vivarium("replay power-loss-at-current-epoch-write --mutant epoch-before-log --html 4643.html");
-
-const browser = await launchBrowser();
-let page: Page;
-let problems: string[];
-beforeEach(async () => {
-  page = await browser.newPage({ viewport: { width: 1360, height: 820 } });
-  problems = [];
-  page.on("console", (message) => problems.push(message.text()));
-  page.on("pageerror", (error) => problems.push(error.message));
-  page.on("request", (request) => /^(file|blob|data):/.test(request.url()) || problems.push(request.url()));
-});
-afterEach(async () => {
-  await page.close();
-  expect(problems).toEqual([]);
-});
-afterAll(async () => {
-  await browser.close();
-  rmSync(cwd, { recursive: true });
-});
-
-const open = (file: string, state = {}) =>
-  page.goto(`${pathToFileURL(path.resolve(cwd, file)).href}#${new URLSearchParams(state).toString()}`);
-const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 20_000 });
-const text = (selector: string) =>
-  eventually(async () => (await page.locator(selector).allInnerTexts()).join(" ").replace(/\s+/g, " "));
-const tab = (name: string) => page.getByRole("tab", { name }).click();
-const address = (key: string) => new URLSearchParams(new URL(page.url()).hash.slice(1)).get(key);
-const picture = () =>
-  page.evaluate<string>(
-    `new Promise(requestAnimationFrame).then(() => new Promise(requestAnimationFrame)).then(() => document.querySelector("canvas").toDataURL())`,
-  );
-async function enter(label: string, value: string, within = page.locator("body")) {
-  await within.getByLabel(label, { exact: true }).fill(value);
-  await page.keyboard.press("Tab");
-}
 
 test("the HTML page of a ZOOKEEPER-4643 run opens at the violation, with causes and server differences", async () => {
   await open("4643.html");

@@ -45,7 +45,9 @@ export function Diagram(props: Props): VNode {
   }, [props, viewport]);
   // With many lanes, scroll to the selected event, or else to the last event that caused the violation.
   useEffect(() => {
-    if (selected !== undefined && selected === clicked.current) return;
+    const isClicked = selected !== undefined && selected === clicked.current;
+    clicked.current = undefined;
+    if (isClicked) return;
     const item = selected ?? layout.shapes.findLast(({ step }) => step > 0)?.item;
     const top = item && frame.current?.topOf(item);
     if (top !== undefined && (top < scroll + headHeight(layout) || top > scroll + viewport.height - 120))

@@ -1,10 +1,17 @@
-/** Each server's status, log, tree and sessions at the selected instant, with the rows in which they differ. */
+/**
+ * Each server's status, log, tree and sessions, with the rows in which they differ. It shows the state after the selected
+ * event and all others of its microsecond, because the state is recorded by time.
+ */
 import type { VNode } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import type { Recording, StateChange, Table } from "../recording.ts";
 import { formatTime } from "../recording.ts";
+import { update } from "./address.ts";
+import { describe } from "./layout.ts";
+import type { Selection } from "./selection.ts";
+import { Tabs } from "./tabs.tsx";
 
-const TABLES: readonly Table[] = ["status", "tree", "log", "sessions"];
+const TABS = ["overview", "status", "tree", "log", "sessions"] as const;
 const ROWS_MAX = 200;
 /** With more servers, cells wrap so that all columns fit. */
 const ROOMY_SERVERS = 3;
@@ -16,10 +23,23 @@ interface Row {
   differs: boolean;
 }
 
-export function Inspector({ recording, cursor }: { readonly recording: Recording; readonly cursor: number }): VNode {
+interface Props {
+  readonly recording: Recording;
+  readonly selection: Selection;
+  /** From the address, so it may be no table's name. */
+  readonly table: string | undefined;
+  readonly filter: string;
+}
+
+export function focusInspector(): void {
+  document.querySelector<HTMLElement>(".inspector [aria-selected=true]")!.focus();
+}
+
+export function Inspector({ recording, selection, table: chosen, filter }: Props): VNode {
   const { states = [], lanes } = recording;
-  const [tab, setTab] = useState<Table | "overview">("overview");
-  const [filter, setFilter] = useState("");
+  const { at: cursor, item, line } = selection;
+  const tab = TABS.find((name) => name === chosen) ?? "overview";
+  const event = line?.text ?? (item && describe(item));
   const servers = useMemo(() => lanes.filter((lane) => states.some((change) => change[1] === lane)), [recording]);
   const all = useMemo(() => rowsAt(states, servers, cursor), [recording, cursor]);
   const pick = (table: Table): Row[] => all.filter((row) => row.table === table);
@@ -30,25 +50,32 @@ export function Inspector({ recording, cursor }: { readonly recording: Recording
   ];
   const rows = (tab === "overview" ? overview() : pick(tab)).filter(({ key }) => key.includes(filter));
   return (
-    <section aria-label="Server state">
-      <nav role="tablist">
-        {(["overview", ...TABLES] as const).map((name) => {
-          const count = all.filter(({ table, differs }) => table === name && differs).length;
-          return (
-            <button role="tab" aria-selected={name === tab} onClick={() => setTab(name)}>
-              {name}
-              {count > 0 && <mark title="Rows that differ">≠ {count}</mark>}
-            </button>
-          );
-        })}
+    <section class="inspector" aria-label="Server state">
+      <nav>
+        <Tabs
+          label="Server state"
+          names={TABS}
+          chosen={tab}
+          onChoose={(name) => update({ table: name })}
+          suffixOf={(name) => {
+            const count = all.filter(({ table, differs }) => table === name && differs).length;
+            return count > 0 && <mark title="Rows that differ">≠ {count}</mark>;
+          }}
+        />
         <input
           type="search"
           placeholder="Filter rows"
+          aria-label="Filter rows"
           value={filter}
-          onInput={(e) => setFilter(e.currentTarget.value)}
+          onInput={(e) => update({ rows: e.currentTarget.value })}
         />
       </nav>
-      <div class="body">
+      {event !== undefined && (
+        <p class="selected" title={event}>
+          Selected: {event}
+        </p>
+      )}
+      <div class="body" role="tabpanel" tabIndex={0}>
         <table class={servers.length > ROOMY_SERVERS ? "crowded" : ""}>
           <thead>
             <tr>

@@ -54,14 +54,24 @@ export function stepsOf({ items }: Recording): Item[] {
 }
 
 /** `hidden` has kinds, and lanes as "@name". */
-export function layOut(recording: Recording, hidden: readonly string[], linear: boolean): Layout {
-  const lanes = recording.lanes.filter((name) => !hidden.includes(`@${name}`)).map((name) => ({ name, rows: 0 }));
+export function isShown(item: Item, hidden: readonly string[]): boolean {
+  const { lane, to = lane } = item;
+  return isOfShownKind(item, hidden) && !hidden.includes(`@${lane}`) && !hidden.includes(`@${to}`);
+}
+
+/** Heartbeats are hidden by default, but one may have broken the rule. */
+function isOfShownKind({ kind, cause }: Item, hidden: readonly string[]): boolean {
+  return !hidden.includes(kind) || (kind === "heartbeat" && cause === "step");
+}
+
+/** `kept` is shown with its lanes, although it is hidden. */
+export function layOut(recording: Recording, hidden: readonly string[], linear: boolean, kept?: Item): Layout {
+  const lanes = recording.lanes
+    .filter((name) => !hidden.includes(`@${name}`) || name === kept?.lane || name === kept?.to)
+    .map((name) => ({ name, rows: 0 }));
   const index = new Map(lanes.map(({ name }, i) => [name, i]));
-  // Heartbeats are hidden by default, but one may have broken the rule.
-  const isShown = ({ kind, cause }: Item): boolean =>
-    !hidden.includes(kind) || (kind === "heartbeat" && cause === "step");
   const items = recording.items.filter(
-    (item) => isShown(item) && index.has(item.lane) && index.has(item.to ?? item.lane),
+    (item) => (item === kept || isOfShownKind(item, hidden)) && index.has(item.lane) && index.has(item.to ?? item.lane),
   );
   const axis = linear ? LINEAR : compressedAxis(items, recording.violation?.at);
   const steps = stepsOf(recording);

@@ -27,6 +27,8 @@ const DENSE_ALPHA = 0.13;
 const TICK_SPACING = 130;
 const TICK_LEEWAY = 65;
 const FONT = "system-ui, sans-serif";
+/** The color of the cursor, and of the selected item's outline and label. */
+const SELECTED = "follower";
 const COLORS: Readonly<Record<Kind, string>> = {
   role: "idle",
   fault: "warn",
@@ -110,14 +112,18 @@ export class Frame {
     const depth = (shape: Shape): number => (layer(shape) === 2 && shape.item.to !== undefined ? 0.5 : layer(shape));
     shapes.sort((a, b) => depth(a) - depth(b));
     for (const shape of shapes) this.#shape(shape);
-    const marks: [number, string, string][] = [[cursor, "follower", ""]];
+    const marks: [number, string, string][] = [[cursor, SELECTED, ""]];
     if (recording.violation) marks.push([recording.violation.at, "bad", "violation "]);
     for (const [at, color] of marks) this.#rect(color, 1, this.#x(layout.axis.position(at)) - 1, 0, 2, this.#height);
     // Labels are placed in order of importance; one that does not fit is left out.
-    const callouts = shapes.filter(({ step }) => step > 0).map((shape) => this.#callout(shape));
+    const selected = shapes.find(({ item }) => item === this.#scene.selected);
+    if (selected !== undefined) this.#outline(selected);
+    const called = [...shapes.filter(({ step }) => step > 0), ...(selected?.step === 0 ? [selected] : [])];
+    const callouts = called.map((shape) => this.#callout(shape));
     for (const paintBox of callouts) paintBox();
     for (const pass of [1, 0, 3, 2])
-      for (const shape of shapes) if (shape.step === 0 && layer(shape) === pass) this.#label(shape);
+      for (const shape of shapes)
+        if (shape.step === 0 && shape !== selected && layer(shape) === pass) this.#label(shape);
     this.#gutter();
     this.#strip(scroll + RULER, marks);
     this.#ruler(scroll, marks);
@@ -187,7 +193,7 @@ export class Frame {
       const highlighted = this.#isHighlighted(shape);
       const matters = highlighted || (!isMessage && (row < 0 || this.#x(shape.until) - x > 40));
       const isWideBar = !isMessage && row < 0 && this.#x(shape.until) - x > COLUMN;
-      if (shape.step > 0 || isWideBar || (matters && full.length < DETAILED_MAX / 3)) {
+      if (shape.step > 0 || item === this.#scene.selected || isWideBar || (matters && full.length < DETAILED_MAX / 3)) {
         full.push(shape);
         continue;
       }
@@ -228,7 +234,7 @@ export class Frame {
     const dim = !highlighted && (this.#scene.matches ?? this.#scene.recording.violation) !== undefined;
     const color = colorOf(item);
     g.beginPath();
-    g.lineWidth = item === this.#scene.selected ? 3 : highlighted ? 1.5 : 1;
+    g.lineWidth = highlighted ? 1.5 : 1;
     if (item.to !== undefined) {
       this.#pen(
         item.end === undefined ? "bad" : highlighted ? "text" : color,
@@ -262,7 +268,24 @@ export class Frame {
     }
   }
 
-  /** A cause: its number and label in a box next to it. Paints the line to the box; the result paints the box over all lines. */
+  /** Marks the selected item. */
+  #outline(shape: Shape): void {
+    const g = this.#g;
+    const [x1, y1, x2, y2] = this.#box(shape);
+    const { to, end, kind } = shape.item;
+    g.beginPath();
+    if (to !== undefined) {
+      g.moveTo(x1, y1);
+      g.lineTo(x2, y2);
+    } else if (end === undefined) g.arc(x1, (y1 + y2) / 2, 8, 0, 2 * Math.PI);
+    else if (kind === "fault") g.rect(x1, y1 + 2, x2 - x1, y2 - y1 - 3);
+    else g.roundRect(x1 - 2, y1 - 2, x2 - x1 + 3, y2 - y1 + 4, 4);
+    g.lineWidth = 3;
+    this.#pen(SELECTED, 1);
+    g.stroke();
+  }
+
+  /** The label of a cause, with its number, or of the selected item, in a box next to it. Paints the line to the box; the result paints the box over all lines. */
   #callout(shape: Shape): () => void {
     const g = this.#g;
     const { item, step } = shape;
@@ -270,7 +293,9 @@ export class Frame {
     g.font = `600 12px ${FONT}`;
     const room = this.#width - x1 - 48;
     const text = this.#fit(item.label, Math.min(460, room < 150 ? this.#width - GUTTER - 38 : room));
-    const width = g.measureText(text).width + 32;
+    const indent = step > 0 ? 26 : 6;
+    const width = g.measureText(text).width + indent + 6;
+    const isSelected = item === this.#scene.selected;
     const isPoint = item.end === undefined;
     const anchor = item.kind === "fault" ? y1 + 11 : (y1 + y2) / 2;
     const left = Math.max(GUTTER + 2, x1 + width + 12 < this.#width ? x1 + (isPoint ? 9 : 4) : x1 - width - 9);
@@ -278,6 +303,7 @@ export class Frame {
       isPoint || item.kind === "fault" || left < x1 || x2 - x1 < 12 || x2 - x1 > width + 20
         ? [0, 22, -22, 44, -44]
         : [19, 41, -19, 0, -41];
+    if (step === 0) offsets.unshift(22, -22);
     // On a narrow screen the places nearby may all be taken.
     for (let dy = 22; dy < this.#height; dy += 11) offsets.push(dy, -dy);
     const boxes = offsets.map((dy): Box => [left, anchor + dy - 10, left + width, anchor + dy + 10]);
@@ -295,13 +321,15 @@ export class Frame {
     return () => {
       g.beginPath();
       g.roundRect(left, y - 10, width, 20, 4);
-      this.#pen("back", 1);
+      this.#pen(isSelected ? SELECTED : "back", 1);
       g.fill();
-      this.#pen(colorOf(item), 1);
+      this.#pen(isSelected ? SELECTED : colorOf(item), 1);
       g.stroke();
-      g.fillRect(left, y - 10, 20, 20);
-      this.#text(String(step), left + (step < 10 ? 6 : 2), y, "back");
-      this.#text(text, left + 26, y, "text");
+      if (step > 0) {
+        this.#rect(colorOf(item), 1, left, y - 10, 20, 20);
+        this.#text(String(step), left + (step < 10 ? 6 : 2), y, "back");
+      }
+      this.#text(text, left + indent, y, isSelected ? "back" : "text");
     };
   }
 

@@ -1,70 +1,77 @@
-/**
- * The "what if" panel: edits the simulated scenario and its planted bug (mutant), and reruns it after every change. A
- * scenario's `calmAt` is the time at which all faults heal.
- */
+/** The "what if" panel: edits the draft, which is the simulated scenario with its planted bug (mutant). */
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Experiment } from "../recording.ts";
+import { currentAddress } from "./address.ts";
+import type { Draft, Shown } from "./draft.ts";
+import { draftIn, setDraft } from "./draft.ts";
+import { Inputs, Menu, useText } from "./fields.tsx";
+import type { FaultEntry, ScenarioFile } from "./scenario-edits.ts";
+import { cutShortTo, parseFile, withFault } from "./scenario-edits.ts";
 import type { Simulator } from "./simulator.ts";
 import type { Catalogue } from "./worker.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
-interface ScenarioFile {
-  readonly name?: string;
-  readonly seed?: number;
-  readonly calmAt?: number;
-  readonly faults?: readonly { readonly when: Fields; readonly fault: Fields }[];
-}
 interface Props {
-  /** The last scenario and planted bugs that were valid. */
-  readonly experiment: Experiment;
+  readonly draft: Draft;
+  readonly original: Experiment;
+  readonly shown: Shown;
   readonly simulator: Simulator;
   readonly cursor: number;
-  readonly onRun: (experiment: Experiment | undefined) => void;
 }
 
 const OTHER_SEEDS = 50;
-const DEFAULT_CALM_AT = 3000;
 
-export function WhatIf({ experiment, simulator, cursor, onRun }: Props): VNode {
-  const [catalogue, setCatalogue] = useState<Catalogue>();
-  const [message, setMessage] = useState("");
-  const attempt = (work: Promise<unknown>): void => void work.catch((error: Error) => setMessage(error.message));
-  useEffect(() => attempt(simulator("catalogue").then(setCatalogue)), []);
-  useEffect(() => setMessage(""), [experiment]);
+/** Asked for once, because a long run delays the answer. */
+let knownCatalogue: Catalogue | undefined;
+
+export function WhatIf({ draft, original, shown, simulator, cursor }: Props): VNode {
+  const [catalogue, setCatalogue] = useState(knownCatalogue);
+  const [note, setNote] = useState<{ readonly draft: Draft; readonly text: string }>();
+  const latest = (): Draft => draftIn(currentAddress(), original);
+  const say = (about: Draft, text: string): void => setNote({ draft: about, text });
+  /** `work` gets the draft as it is now, which may be newer than the one that was rendered. */
+  const attempt = (work: (draft: Draft) => Promise<void>): void => {
+    const about = latest();
+    work(about).catch((error: Error) => say(about, error.message));
+  };
+  useEffect(() => {
+    if (catalogue === undefined) attempt(async () => setCatalogue((knownCatalogue = await simulator("catalogue"))));
+  }, []);
+
+  // Only the simulator can turn a seed, or a file with comments, into plain JSON.
+  const finished = shown.isCurrent ? shown.experiment?.scenario : undefined;
+  const text = draft.seed === undefined ? draft.scenario : finished;
+  const file = useMemo(() => parseFile(text ?? "") ?? parseFile(finished ?? ""), [text, finished]);
+  const setScenario = (scenario: string): void => setDraft({ scenario, mutants: latest().mutants });
+  const edit = (change: (file: ScenarioFile) => ScenarioFile): void =>
+    setScenario(JSON.stringify(change(isSame(latest(), draft) ? file! : (parseFile(latest().scenario) ?? file!))));
+  const seedBox = useText(draft.seed ?? "", (seed) => setDraft({ ...latest(), seed: seed.trim() || undefined }));
+  // The simulator's layout is easier to read than that of an edit.
+  const jsonBox = useText((draft.scenario.includes("\n") ? text : (finished ?? text)) ?? "", setScenario);
+  const message = note !== undefined && isSame(note.draft, draft) ? note.text : (shown.error ?? "");
   if (catalogue === undefined) return <p>{message || "Starting the simulator…"}</p>;
 
-  const file = JSON.parse(experiment.scenario) as ScenarioFile;
-  const { name = "scenario", seed = 1, calmAt = DEFAULT_CALM_AT, faults = [] } = file;
-  const run = (scenario: string): void => onRun({ ...experiment, scenario });
-  const edit = (change: Fields): void => run(JSON.stringify({ ...file, ...change }));
-  // Faults must come before the heal, so a late one postpones it.
-  const setFaults = (next: typeof faults): void => {
-    const last = Math.max(...next.map(({ when }) => Number(when["at"]) || 0));
-    edit({ faults: next, calmAt: last < calmAt ? calmAt : last + 1000 });
+  const findFailure = async (about: Draft): Promise<void> => {
+    say(about, "Trying other seeds…");
+    const found = await simulator("findFailure", about, OTHER_SEEDS);
+    if (found === undefined) say(about, `The schedule also passes with ${OTHER_SEEDS} other seeds.`);
+    else if (found.isOwnSeed) say(about, "It already fails with this seed.");
+    else if (isSame(about, latest())) setScenario(found.scenario);
   };
-  const now = { at: Math.max(0, Math.floor(cursor / 1000 < calmAt ? cursor / 1000 : calmAt / 2)) };
-  const findFailure = async (): Promise<void> => {
-    setMessage("Trying other seeds…");
-    const found = await simulator("findFailure", experiment, OTHER_SEEDS);
-    if (found === undefined) setMessage(`The schedule also passes with ${OTHER_SEEDS} other seeds.`);
-    else if (found === experiment.scenario) setMessage("It already fails with this seed.");
-    else run(found);
-  };
-  const download = async (): Promise<void> => {
-    const href = URL.createObjectURL(new Blob([await simulator("file", experiment)], { type: "application/json" }));
+  const download = async (about: Draft): Promise<void> => {
+    const { name, text: contents } = await simulator("file", about);
+    const href = URL.createObjectURL(new Blob([contents], { type: "application/json" }));
     Object.assign(document.createElement("a"), { href, download: `${name}.json` }).click();
   };
   const entries = catalogue.themes.flatMap((theme) => theme.entries);
   return (
     <div class="what-if">
       <div>
-        <select
-          aria-label="Catalogue"
-          value=""
-          onChange={(e) => onRun(entries.find(({ label }) => label === e.currentTarget.value))}
+        <Menu
+          label="Catalogue"
+          prompt="Load a scenario…"
+          onChoose={(chosen) => setDraft(entries.find(({ label }) => label === chosen))}
         >
-          <option value="">Load a scenario…</option>
           {catalogue.themes.map((theme) => (
             <optgroup label={theme.title}>
               {theme.entries.map(({ label }) => (
@@ -72,109 +79,105 @@ export function WhatIf({ experiment, simulator, cursor, onRun }: Props): VNode {
               ))}
             </optgroup>
           ))}
-        </select>
+        </Menu>
         <input
-          type="number"
-          min="0"
+          {...seedBox}
+          inputMode="numeric"
           placeholder="or a seed"
           aria-label="Generate from seed"
           aria-describedby="seed-note"
-          onChange={(e) => attempt(simulator("generate", Math.trunc(Number(e.currentTarget.value))).then(run))}
         />
         <select
           aria-label="Planted bug"
-          value={experiment.mutants[0] ?? ""}
-          onChange={(e) => onRun({ ...experiment, mutants: [e.currentTarget.value].filter(Boolean) })}
+          value={draft.mutants.join()}
+          onChange={(e) => setDraft({ ...latest(), mutants: e.currentTarget.value.split(",").filter(Boolean) })}
         >
           <option value="">No planted bug</option>
+          {draft.mutants.length > 1 && <option>{draft.mutants.join()}</option>}
           {catalogue.mutants.map((mutant) => (
             <option title={mutant.what}>{mutant.name}</option>
           ))}
         </select>
-        <button onClick={() => attempt(download())}>Download</button>
-        <button onClick={() => onRun(undefined)}>Reset</button>
+        <button onClick={() => attempt(download)}>Download</button>
+        <button onClick={() => setDraft(undefined)}>Reset</button>
       </div>
       <p id="seed-note">
         A seed has several runs, and the seed box shows only the first. <code>vivarium replay SEED</code> tries them
         all, and shows the one that fails.
       </p>
-      <div>
-        <select
-          aria-label="Add a fault"
-          value=""
-          onChange={(e) =>
-            setFaults([
-              ...faults,
-              { when: now, fault: catalogue.faults.find(({ kind }) => kind === e.currentTarget.value)! },
-            ])
-          }
-        >
-          <option value="">Add a fault at {now.at} ms…</option>
-          {catalogue.faults.map(({ kind }) => (
-            <option>{kind}</option>
-          ))}
-        </select>
-        <Inputs fields={{ seed, calmAt }} onChange={edit} />
-        <button onClick={() => attempt(findFailure())}>Try other latencies</button>
-        <output>{message}</output>
-      </div>
-      {faults.map(({ when, fault }, i) => (
-        <div role="group" aria-label={`Fault ${i + 1}`}>
-          <button aria-label="Remove" title="Remove" onClick={() => setFaults(faults.toSpliced(i, 1))}>
-            ×
-          </button>
-          <b>{String(fault["kind"])}</b>
-          <Inputs fields={fault} onChange={(next) => setFaults(faults.with(i, { when, fault: next }))} />
-          <b>when</b>
-          <Inputs fields={when} onChange={(next) => setFaults(faults.with(i, { when: next, fault }))} />
-          <button onClick={() => setFaults(faults.with(i, { when: now, fault }))}>Move to {now.at} ms</button>
-        </div>
-      ))}
+      {file && <Schedule {...{ file, edit, cursor }} kinds={catalogue.faults} onSearch={() => attempt(findFailure)} />}
       <details>
         <summary>Edit as JSON</summary>
-        <textarea
-          key={experiment.scenario}
-          aria-label="Scenario JSON"
-          rows={14}
-          spellcheck={false}
-          defaultValue={experiment.scenario}
-          onChange={(e) => run(e.currentTarget.value)}
-        />
+        <textarea {...jsonBox} aria-label="Scenario JSON" rows={14} spellcheck={false} />
         Leaving the field reruns the scenario.
       </details>
+      <output>{message}</output>
     </div>
   );
 }
 
-/** One input for each field. What is typed counts as JSON if it parses, and as text otherwise. */
-function Inputs({
-  fields,
-  onChange,
-}: {
-  readonly fields: Fields;
-  readonly onChange: (fields: Fields) => void;
-}): VNode[] {
-  const parse = (text: string): unknown => {
-    try {
-      return JSON.parse(text);
-    } catch {
-      return text;
-    }
+interface ScheduleProps {
+  readonly file: ScenarioFile;
+  readonly edit: (change: (file: ScenarioFile) => ScenarioFile) => void;
+  readonly cursor: number;
+  /** An example of each kind of fault. */
+  readonly kinds: Catalogue["faults"];
+  readonly onSearch: () => void;
+}
+
+function Schedule({ file, edit, cursor, kinds, onSearch }: ScheduleProps): VNode {
+  const { seed, calmAt, faults } = file;
+  const firstRow = useRef<HTMLDivElement>(null);
+  const end = Number(calmAt) || Infinity;
+  const now = { at: Math.max(0, Math.floor(cursor / 1000 < end ? cursor / 1000 : end / 2)) };
+  const editFault = (index: number, change: (entry: FaultEntry) => Partial<FaultEntry>): void =>
+    edit((latest) => withFault(latest, index, { ...latest.faults[index]!, ...change(latest.faults[index]!) }));
+  const add = (chosen: string): void => {
+    const fault = kinds.find(({ kind }) => kind === chosen)!;
+    edit((latest) => withFault(latest, latest.faults.length, { when: now, fault }));
   };
-  return Object.entries(fields)
-    .filter(([key]) => key !== "kind")
-    .map(([key, value]) => {
-      const text = typeof value === "string" ? value : JSON.stringify(value);
-      return (
-        <label>
-          {key}{" "}
-          <input
-            key={text}
-            style={{ width: `${Math.max(3, text.length) + 2}ch` }}
-            defaultValue={text}
-            onChange={(e) => onChange({ ...fields, [key]: parse(e.currentTarget.value) })}
-          />
-        </label>
-      );
-    });
+  const remove = (index: number): void => {
+    // The last row disappears, with the button that has the focus.
+    if (index === faults.length - 1) firstRow.current!.querySelector("select")!.focus({ preventScroll: true });
+    edit((latest) => ({ ...latest, faults: latest.faults.toSpliced(index, 1) }));
+  };
+  return (
+    <>
+      <div ref={firstRow}>
+        <Menu label="Add a fault" prompt={`Add a fault at ${now.at} ms…`} onChoose={add}>
+          {kinds.map(({ kind }) => (
+            <option>{kind}</option>
+          ))}
+        </Menu>
+        <Inputs fields={{ seed, calmAt }} onChange={(change) => edit((latest) => ({ ...latest, ...change }))} />
+        <button onClick={onSearch}>Try other latencies</button>
+      </div>
+      {faults.map((entry, i) => {
+        const length = cutShortTo(file, entry);
+        return (
+          <div role="group" aria-label={`Fault ${i + 1}`}>
+            <button aria-label="Remove" title="Remove" onClick={() => remove(i)}>
+              ×
+            </button>
+            <b>{String(entry.fault["kind"])}</b>
+            <Inputs
+              fields={entry.fault}
+              onChange={(change) => editFault(i, ({ fault }) => ({ fault: { ...fault, ...change } }))}
+            />
+            <b>when</b>
+            <Inputs
+              fields={entry.when}
+              onChange={(change) => editFault(i, ({ when }) => ({ when: { ...when, ...change } }))}
+            />
+            <button onClick={() => editFault(i, () => ({ when: now }))}>Move to {now.at} ms</button>
+            {length !== undefined && <mark>ends after {length} ms, when all faults heal</mark>}
+          </div>
+        );
+      })}
+    </>
+  );
+}
+
+function isSame(a: Draft, b: Draft): boolean {
+  return a.scenario === b.scenario && a.seed === b.seed && a.mutants.join() === b.mutants.join();
 }

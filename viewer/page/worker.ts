@@ -13,6 +13,7 @@ import { readScenario, writeScenario } from "../../sim/scenario/file.ts";
 import { recordScenario } from "../record/scenario.ts";
 import type { Experiment, PageData } from "../recording.ts";
 import { windowed } from "../recording.ts";
+import type { Draft } from "./draft.ts";
 
 /** The package's version, from build.mjs. */
 declare const VERSION: string;
@@ -24,24 +25,30 @@ export interface Catalogue {
 }
 export interface Api {
   catalogue(): Catalogue;
-  generate(seed: number): string;
-  run(experiment: Experiment): Required<PageData>;
-  /** The scenario with the first of `count` other seeds that fails. */
-  findFailure(experiment: Experiment, count: number): string | undefined;
+  run(draft: Draft): Required<PageData>;
+  /** The scenario with the first seed that fails: its own, or one of `count` others. */
+  findFailure(draft: Draft, count: number): { readonly scenario: string; readonly isOwnSeed: boolean } | undefined;
   /** The scenario as a file for `vivarium replay`. */
-  file(experiment: Experiment): string;
+  file(draft: Draft): { readonly name: string; readonly text: string };
 }
 
 const CHARACTERS_MAX = 1_000_000;
 const HOSTS_MAX = 64;
 
-function parse(experiment: Experiment): Parameters<typeof recordScenario> {
-  if (experiment.scenario.length > CHARACTERS_MAX)
-    throw new Error(`The page runs scenarios of at most ${CHARACTERS_MAX} characters.`);
-  const scenario = readScenario(experiment.scenario);
+function textOf({ scenario, seed }: Draft): string {
+  if (seed === undefined) return scenario;
+  if (!/^\d+$/.test(seed) || !Number.isSafeInteger(Number(seed)))
+    throw new Error(`A seed is a whole number from 0 to ${Number.MAX_SAFE_INTEGER}.`);
+  return writeScenario(scenarioOf(Number(seed), {}));
+}
+
+function parse(draft: Draft): Parameters<typeof recordScenario> {
+  const text = textOf(draft);
+  if (text.length > CHARACTERS_MAX) throw new Error(`The page runs scenarios of at most ${CHARACTERS_MAX} characters.`);
+  const scenario = readScenario(text);
   if (scenario.voters + scenario.observers + scenario.clients.length > HOSTS_MAX)
     throw new Error(`The page runs at most ${HOSTS_MAX} hosts.`);
-  const mutants = experiment.mutants.map((name) => {
+  const mutants = draft.mutants.map((name) => {
     const known = MUTANT_NAMES.find((mutant) => mutant === name);
     if (known === undefined) throw new Error(`Unknown planted bug ${name}.`);
     return known;
@@ -62,18 +69,18 @@ const api: Api = {
     mutants: MUTANTS,
     faults: FAULT_KINDS.map(({ example }) => example),
   }),
-  generate: (seed) => writeScenario(scenarioOf(seed, {})),
-  run(experiment) {
-    const data = recordScenario(...parse(experiment));
+  run(draft) {
+    const data = recordScenario(...parse(draft));
     return { ...data, recording: windowed(data.recording) };
   },
-  findFailure(experiment, count) {
-    const found = findFailingSeed(...parse(experiment), count);
-    return found && writeScenario(found);
+  findFailure(draft, count) {
+    const [scenario, mutants] = parse(draft);
+    const found = findFailingSeed(scenario, mutants, count);
+    return found && { scenario: writeScenario(found), isOwnSeed: found.seed === scenario.seed };
   },
-  file(experiment) {
-    const [scenario, mutants] = parse(experiment);
-    return writeFailure(scenario, mutants, runScenario(scenario, { mutants }), VERSION);
+  file(draft) {
+    const [scenario, mutants] = parse(draft);
+    return { name: scenario.name, text: writeFailure(scenario, mutants, runScenario(scenario, { mutants }), VERSION) };
   },
 };
 

@@ -24,6 +24,8 @@ const SYNCS = { diff: "DIFF up to", trunc: "TRUNC to", snap: "SNAP at" };
 
 export class HostItems {
   readonly items: Item[] = [];
+  /** The first item that each event has added. */
+  readonly byEvent: Map<RunEvent, Item> = new Map();
   readonly #operations: Operations;
   readonly #standalone: boolean;
   readonly #probe: Probe | undefined;
@@ -46,6 +48,12 @@ export class HostItems {
   }
 
   on(event: RunEvent): void {
+    const count = this.items.length;
+    this.#add(event);
+    if (this.items.length > count) this.byEvent.set(event, this.items[count]!);
+  }
+
+  #add(event: RunEvent): void {
     const { at } = event;
     switch (event.kind) {
       case "fault":
@@ -190,7 +198,9 @@ export class HostItems {
   }
 
   #point(lane: string, at: number, label: string, fact?: Fact, zxid?: number): void {
-    this.items.push(withFact({ kind: "event", lane, at, label, ...(zxid && { zxid: formatZxid(zxid) }) }, fact));
+    const keywords = fact?.type === "expiry" && { keywords: "session expired, sessions expired, expiry" };
+    const item: Item = { kind: "event", lane, at, label, ...(zxid && { zxid: formatZxid(zxid) }), ...keywords };
+    this.items.push(withFact(item, fact));
   }
 }
 

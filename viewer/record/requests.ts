@@ -41,6 +41,6 @@ export function operationItems({ history }: EventLog, operations: Operations): I
     const lost = history.disconnects?.find((one) => one.client === lane && one.at >= at);
     const next = history.connections.find(({ client, began }) => client === lane && began > at);
     const end = Math.min(lost?.at ?? Infinity, next?.began ?? Infinity);
-    return { ...base, end, label: label("no reply"), tone: "warn" };
+    return { ...base, end, label: label("no reply"), tone: "warn", keywords: "failed" };
   });
 }

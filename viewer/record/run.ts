@@ -9,8 +9,7 @@ import { violatingEventOf } from "../../sim/run/violating-event.ts";
 import type { EventLog } from "../../sim/timeline/event-log.ts";
 import { Operations } from "../../sim/timeline/operations.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
-import { clauseOf } from "../../sim/timeline/timeline.ts";
-import type { Item, Recording, StateChange } from "../recording.ts";
+import type { Item, Line, Recording, StateChange } from "../recording.ts";
 import type { KnownCauses } from "./causes.ts";
 import { markCauses } from "./causes.ts";
 import { commitsOf } from "./commits.ts";
@@ -18,6 +17,7 @@ import { hasFact } from "./facts.ts";
 import { HostItems } from "./hosts.ts";
 import { insertInOrder } from "./insert.ts";
 import { markLastCause } from "./last-cause.ts";
+import { linesOf } from "./lines.ts";
 import type { Probe } from "./probe.ts";
 import { nameDeletedNodes, operationItems } from "./requests.ts";
 import { markTestCauses } from "./test-causes.ts";
@@ -67,19 +67,21 @@ export function recordRun(run: Run): Recording {
   );
   const open = new Set(items.filter(({ end = 0 }) => end > last));
   for (const item of open) item.end = last;
+  const byCall = new Map(history.calls.map((call, i) => [call, requests[i]!]));
+  const linesWith = (violationAt?: number): Line[] =>
+    linesOf(timeline.lines, { items, byEvent: hosts.byEvent, byCall, violationAt });
   const recording = {
     title: timeline.opening[0]!,
     lanes,
     items,
     states,
-    timeline: timeline.lines.map((line) => ({ at: line.at, text: clauseOf(line) })),
     verdict: [...timeline.verdict.slice(violation ? 1 : 0), ...timeline.opening.slice(1)],
   };
   const addPlaces = (): void =>
     history.calls.forEach(({ place }, i) => {
       if (place !== undefined) requests[i]!.label += `, at ${place}`;
     });
-  if (violation === undefined) return (addPlaces(), recording);
+  if (violation === undefined) return (addPlaces(), { ...recording, timeline: linesWith() });
 
   const { invariant, what, subjects = {} } = violation;
   const owners = (subjects.sessions ?? []).map((session) => operations.ownerOf(session));
@@ -105,12 +107,11 @@ export function recordRun(run: Run): Recording {
     const suspects = subjects.server === undefined ? named : [subjects.server];
     if (violating !== undefined && probe !== undefined) markLastCause(items, violating, suspects, probe);
   } else {
-    const byCall = new Map(history.calls.map((call, i) => [call, requests[i]!]));
     const recorded = { items, requests: byCall, open, operations, commits, changes: changes.changes, servers };
     markTestCauses({ ...recorded, at, subjects, named }, known);
   }
   addPlaces();
-  return { ...recording, violation: shown };
+  return { ...recording, timeline: linesWith(at), violation: shown };
 }
 
 /** Adds the servers' roles to the probe's changes, and names txns and sessions. */

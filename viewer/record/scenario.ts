@@ -6,6 +6,11 @@ import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { writeScenario } from "../../sim/scenario/file.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
+import type { RunOptions } from "../../sim/run/report.ts";
+import { formatUnmetFaults } from "../../sim/run/account-notes.ts";
+import { isWritten } from "../../sim/scenario/origin.ts";
+import { harmsOf } from "../../sim/timeline/impact/format.ts";
+import { affectedBy } from "./affected.ts";
 import { causesOf } from "./causes.ts";
 import { openingOf } from "./opening.ts";
 import { recordRun } from "./run.ts";
@@ -26,15 +31,10 @@ export function withCauses(timeline: Timeline, scenario: Scenario, mutants: Muta
 export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {
   const log = new EventLog();
   let probe: Probe | undefined;
-  const timeline = timelineOf(scenario, {
-    mutants,
-    full: true,
-    listeners: [log],
-    attach(world, history, truth) {
-      log.attach(world, history, truth);
-      probe = new Probe(world, truth);
-    },
-  });
+  const attach: RunOptions["attach"] = (world, _history, truth) => {
+    probe = new Probe(world, truth);
+  };
+  const timeline = timelineOf(scenario, { mutants, full: true, attach }, log);
   const { violation, hash } = timeline.report;
   const hosts = {
     servers: serversOf(scenario),
@@ -44,8 +44,12 @@ export function recordScenario(scenario: Scenario, mutants: Mutants): Required<P
   const recording = recordRun({ ...hosts, log, timeline, violation, probe });
   const opening = timeline.measured && openingOf(recording.items, timeline.measured, log.serverEvents);
   const strip = timeline.measured && stripOf(timeline.measured, timeline.outcomes);
+  const { impact, measured, outcomes, missed } = timeline;
+  const affected = measured && affectedBy(harmsOf(measured, outcomes), recording.items);
+  const isUnmet = violation === undefined && missed.length > 0 && isWritten({ scenario });
+  const failure = isUnmet ? formatUnmetFaults(missed.length) : undefined;
   return {
-    recording: { ...recording, impact: timeline.impact, strip, opening, hash: hash.toString(16) },
+    recording: { ...recording, failure, impact, affected, strip, opening, hash: hash.toString(16) },
     experiment: { scenario: writeScenario(scenario), mutants: [...mutants] },
   };
 }

@@ -7,21 +7,36 @@ import { hasFailed, hasWaited, waitOf } from "./outcomes.ts";
 const LISTED_MAX = 3;
 const NO_IMPACT = "There was no outage, new election, expired session or failed request.";
 
-/** A sentence for each kind of impact that the run had. */
-export function formatImpact(
+/** One kind of impact that a run had, with the records of the clients that it affected. */
+export interface Harm {
+  readonly text: string;
+  readonly disconnections?: Impact["disconnections"];
+  readonly expiries?: Impact["expiredSessions"];
+  readonly requests?: readonly Outcome[];
+}
+
+export function harmsOf(
   { outages, elections, disconnections, expiredSessions }: Impact,
   outcomes: readonly Outcome[],
-  verdict: "passed" | "failed",
-): string[] {
-  const harm = [
-    ...formatOutages(outages),
-    ...formatElections(elections),
-    ...formatDisconnections(disconnections),
-    ...formatExpiries(expiredSessions),
-    ...formatFailures(outcomes),
-    ...formatWaits(outcomes, "write"),
-    ...formatWaits(outcomes, "read"),
+): Harm[] {
+  const about = (texts: readonly string[], records: Omit<Harm, "text"> = {}): Harm[] =>
+    texts.map((text) => ({ text, ...records }));
+  const waits = (kind: Outcome["kind"]): Harm[] =>
+    about(formatWaits(outcomes, kind), { requests: outcomes.filter((one) => one.kind === kind && hasWaited(one)) });
+  return [
+    ...about(formatOutages(outages)),
+    ...about(formatElections(elections)),
+    ...about(formatDisconnections(disconnections), { disconnections }),
+    ...about(formatExpiries(expiredSessions), { expiries: expiredSessions }),
+    ...about(formatFailures(outcomes), { requests: outcomes.filter(hasFailed) }),
+    ...waits("write"),
+    ...waits("read"),
   ];
+}
+
+/** A sentence for each kind of impact that the run had. Those of {@link harmsOf} come first. */
+export function formatImpact(impact: Impact, outcomes: readonly Outcome[], verdict: "passed" | "failed"): string[] {
+  const harm = harmsOf(impact, outcomes).map(({ text }) => text);
   // Beside a violation, the absence of an impact would read as a pass.
   if (harm.length === 0 && verdict === "failed") return [];
   return [...(harm.length > 0 ? harm : [NO_IMPACT]), ...formatAnswers(outcomes)];
