@@ -119,6 +119,12 @@ export interface Experiment {
   readonly mutants: readonly string[];
 }
 
+/** An experiment as the user has edited it, which may be invalid. */
+export interface Draft extends Experiment {
+  /** As typed. The scenario is then the one that this seed generates. */
+  readonly seed?: string | undefined;
+}
+
 export interface PageData {
   readonly recording: Recording;
   /** Absent if the run cannot be repeated in the page. */

@@ -3,17 +3,11 @@
  * verdict follow when its run has finished, and are out of date until then.
  */
 import { useEffect, useMemo, useState } from "preact/hooks";
-import type { Experiment, PageData } from "../recording.ts";
+import type { Draft, Experiment, PageData } from "../recording.ts";
 import type { Address } from "./address.ts";
 import { update } from "./address.ts";
 import { NO_SELECTION } from "./selection.ts";
 import type { Simulator } from "./simulator.ts";
-
-/** It may be invalid. */
-export interface Draft extends Experiment {
-  /** As typed. The scenario is then the one that this seed generates. */
-  readonly seed?: string | undefined;
-}
 
 export interface Shown extends PageData {
   /** Whether this is the run of the draft. */

@@ -1,9 +1,9 @@
 /** The "what if" panel: edits the draft, which is the simulated scenario with its planted bug (mutant). */
 import type { VNode } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { Experiment } from "../recording.ts";
+import type { Draft, Experiment } from "../recording.ts";
 import { currentAddress } from "./address.ts";
-import type { Draft, Shown } from "./draft.ts";
+import type { Shown } from "./draft.ts";
 import { draftIn, setDraft } from "./draft.ts";
 import { Inputs, Menu, useText } from "./fields.tsx";
 import type { FaultEntry, ScenarioFile } from "./scenario-edits.ts";

@@ -11,9 +11,8 @@ import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { runScenario } from "../../sim/replay/run-scenario.ts";
 import { readScenario, writeScenario } from "../../sim/scenario/file.ts";
 import { recordScenario } from "../record/scenario.ts";
-import type { Experiment, PageData } from "../recording.ts";
+import type { Draft, Experiment, PageData } from "../recording.ts";
 import { windowed } from "../recording.ts";
-import type { Draft } from "./draft.ts";
 
 /** The package's version, from build.mjs. */
 declare const VERSION: string;
