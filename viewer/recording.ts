@@ -123,6 +123,8 @@ export interface Experiment {
 export interface Draft extends Experiment {
   /** As typed. The scenario is then the one that this seed generates. */
   readonly seed?: string | undefined;
+  /** The scenario's `calmAt` before edits of its faults postponed it. */
+  readonly heal?: string | undefined;
 }
 
 export interface PageData {

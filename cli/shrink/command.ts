@@ -98,7 +98,7 @@ Exit code: 0 the failure was shrunk, 2 nothing fails, the first runs did not fin
 export async function shrinkFailure(what: string, options: ShrinkCommandOptions, terminal: Terminal): Promise<number> {
   const { only, servers: voters, seconds: within, out } = options;
   try {
-    const { scenario, failure } = await scenarioFrom(
+    const source = await scenarioFrom(
       what,
       {
         ...(voters && { servers: voters }),
@@ -110,7 +110,8 @@ export async function shrinkFailure(what: string, options: ShrinkCommandOptions,
       options.mutant,
       terminal.progress,
     );
-    const mutants = mutantsFrom(options.mutant, failure);
+    const { scenario, failure } = source;
+    const mutants = mutantsFrom(options.mutant, failure ?? source);
     const shrunk = await shrinkInWorker({ scenario, mutants, seconds: within }, HANG_SECONDS, () =>
       prepareDirectory(out, "--out"),
     );

@@ -76,7 +76,15 @@ export function readFailure(json: string): {
   failure?: RecordedFailure | undefined;
   mutants?: readonly MutantName[];
 } {
-  return { scenario: readScenario(json), ...read(FILE, parseJson(json), (message) => new ScenarioError(message)) };
+  const file = {
+    scenario: readScenario(json),
+    ...read(FILE, parseJson(json), (message) => new ScenarioError(message)),
+  };
+  if (file.failure !== undefined && file.mutants !== undefined)
+    throw new ScenarioError(
+      'mutants: a failure file has its planted bugs in "failure"; keep only one of the two lists',
+    );
+  return file;
 }
 
 /**

@@ -1,10 +1,13 @@
 /** "What if" on a run page: the fields, the verdict, the address and Download all show one scenario. */
 import { readFileSync } from "node:fs";
+import path from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sized } from "../support/size.ts";
 import {
   address,
+  cwd,
+  write,
   enter,
   newPage,
   open,
@@ -70,6 +73,8 @@ test("Download saves what has just been typed, with the planted bug of a run tha
   const file = await download();
   expect(replayed(file)).toEqual({ ...(await shown()), fails: false, bug: "diff-when-absent" });
   expect(vivarium(`replay ${file} --no-mutant`).stdout).not.toContain("planted bug");
+  write("longer.json", readFileSync(file, "utf8").replace('"lasts": 100', '"lasts": 1600'));
+  expect(vivarium("shrink longer.json --seconds 1").stdout).toContain("I6");
   await field("Generate from seed").fill("7");
   expect(JSON.parse(readFileSync(await download(), "utf8")).name).toBe("seed-7");
 });
@@ -123,6 +128,43 @@ test("JSON that is no scenario can be corrected, and a file with comments gets i
   }
   await enter("Scenario JSON", '// mine\n{ "calmAt": 1234 }');
   await expect.poll(() => field("calmAt").inputValue(), { timeout: 20_000 }).toBe("1234");
+});
+
+test("a pasted download brings its planted bug, and other latencies agree with the verdict", async () => {
+  await open("V.html", { tab: "what if" });
+  const file = readFileSync(await download(), "utf8");
+  await field("Planted bug").selectOption("");
+  await enter("calmAt", "1000");
+  await button("Try other latencies").click();
+  await text("output").toBe("It already fails with this seed.");
+  await page.getByText("Edit as JSON").click();
+  await enter("Scenario JSON", `// mine\n${file}`);
+  await text("[role=alert]").toContain("The text records diff-when-absent");
+  await enter("Scenario JSON", file);
+  expect([await field("Planted bug").inputValue(), await shown()]).toMatchObject(["diff-when-absent", { fails: true }]);
+});
+
+test("a fault moves to the time on its button, although the press has committed another edit", async () => {
+  await open("V.html", { tab: "timeline" });
+  await page.getByRole("button", { name: "client2 creates /together" }).click();
+  await tab("what if");
+  await field("lasts").fill("40000");
+  await button("Move to 1500 ms").click({ delay: 1000 });
+  expect([await field("at").inputValue(), await field("calmAt").inputValue()]).toEqual(["1500", "41501"]);
+  await enter("lasts", "100");
+  expect(await field("calmAt").inputValue()).toBe("3000");
+});
+
+test("the page of a failure that no longer recurs passes as its command does, and so does its download", async () => {
+  vivarium("replay uncommitted-write-truncated --mutant diff-when-absent --save failure.json");
+  const failure = JSON.parse(readFileSync(path.join(cwd, "failure.json"), "utf8"));
+  write("failure.json", JSON.stringify({ ...failure, calmAt: 1000 }));
+  expect(vivarium("replay failure.json --no-mutant --html fixed.html")).toMatchObject({
+    status: 0,
+    stdout: expect.stringContaining("ended early"),
+  });
+  await open("fixed.html", { tab: "what if" });
+  expect(replayed(await download())).toEqual({ ...(await shown()), fails: false });
 });
 
 /** Types without leaving the field. The next action, or `key`, commits it. */

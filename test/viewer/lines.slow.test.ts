@@ -31,6 +31,8 @@ test("each client that an incident affected has a line, which selects an event o
   const { scenario } = SCENARIOS.find((entry) => entry.scenario.name === "data-center-outage");
   const { recording } = recordScenario(scenario, new Set());
   expect(recording.affected.map(({ length }) => length)).toEqual([0, 0, 50, 20, 34, 34]);
+  for (const line of recording.affected[3])
+    expect(selectionOf(line, recording).item).toMatchObject({ at: line.at, label: expect.stringContaining("expires") });
   for (const line of recording.affected.flat()) {
     const { lane, label } = selectionOf(line, recording).item;
     expect(`${lane} ${label}`).toMatch(new RegExp(`${/client\d+/.exec(line.text)[0]}\\b`));

@@ -5,7 +5,7 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 
 /** These say what is simulated. The Back button undoes a change of them, but not a pan. */
-const DRAFT_KEYS = ["scenario", "seed", "bugs"] as const;
+const DRAFT_KEYS = ["scenario", "seed", "bugs", "heal"] as const;
 type SelectionKey = "run" | "event" | "at";
 type ViewKey = "view" | "hide" | "axis" | "search" | "theme" | "tab" | "impact" | "table" | "rows";
 export type Address = { readonly [key in (typeof DRAFT_KEYS)[number] | SelectionKey | ViewKey]?: string | undefined };

@@ -7,6 +7,7 @@ import { update } from "./address.ts";
 import { EventList } from "./event-list.tsx";
 import { stepsOf } from "./layout.ts";
 import type { Entry, Selection } from "./selection.ts";
+import { chosenTimeIn } from "./selection.ts";
 import { Tabs } from "./tabs.tsx";
 import type { Shortcuts } from "./toolbar.tsx";
 
@@ -68,7 +69,7 @@ export function Details(props: Props): VNode {
       <div class="body" role="tabpanel" key={tab}>
         {list}
         {tab === "causes" && verdict.map((text) => <p>{text}</p>)}
-        {tab === "what if" && whatIf!(selection.at)}
+        {tab === "what if" && whatIf!(chosenTimeIn(address) ?? selection.at)}
         {tab === "help" && <Help {...props} />}
       </div>
     </section>

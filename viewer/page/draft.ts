@@ -17,20 +17,20 @@ export interface Shown extends PageData {
 }
 
 /** `original` itself, unless it has been edited. */
-export function draftIn({ scenario, seed, bugs = "" }: Address, original: Experiment): Draft {
-  if (scenario === undefined && seed === undefined) return original;
-  return { scenario: scenario ?? original.scenario, mutants: bugs.split(",").filter(Boolean), seed };
+export function draftIn({ scenario, seed, bugs, heal }: Address, original: Experiment): Draft {
+  if (scenario === undefined && seed === undefined && bugs === undefined) return original;
+  return { scenario: scenario ?? original.scenario, mutants: bugs?.split(",").filter(Boolean) ?? [], seed, heal };
 }
 
-/** Undefined goes back to the page's own scenario. */
-export function setDraft(draft: Draft | undefined): void {
-  update({
-    scenario: draft?.scenario,
-    seed: draft?.seed,
-    bugs: draft?.mutants.join(),
-    view: undefined,
-    ...NO_SELECTION,
-  });
+/** The selection stays with the run that it was made in. */
+export function editDraft({ scenario, seed, mutants, heal }: Draft, more: Address = {}): void {
+  update({ scenario, seed, bugs: mutants.join(), heal, view: undefined, ...more });
+}
+
+/** Another scenario. Undefined goes back to the page's own. */
+export function replaceDraft(draft: Draft | undefined): void {
+  if (draft !== undefined) return editDraft({ ...draft, heal: undefined }, NO_SELECTION);
+  update({ scenario: undefined, seed: undefined, bugs: undefined, heal: undefined, view: undefined, ...NO_SELECTION });
 }
 
 /** Runs wait here and not in the worker, so that one whose draft has been replaced is skipped. */

@@ -45,17 +45,27 @@ export function EventList({ recording, entries, selection, numbered, follows, on
     const step = steps[event.key as keyof typeof steps] as number | undefined;
     if (step === undefined || hasModifier(event)) return;
     event.preventDefault();
-    onPick(entries[Math.min(Math.max(anchor + step, 0), entries.length - 1)]!);
+    // The first arrow selects the focused row.
+    const focused = first + [...list.current!.children].indexOf((event.target as HTMLElement).parentElement!);
+    const next = selected !== focused && Math.abs(step) === 1 ? focused : focused + step;
+    onPick(entries[Math.min(Math.max(next, 0), entries.length - 1)]!);
   };
-  const more = (count: number, which: string, onClick: () => void): VNode | false =>
+  const showMore = (which: "earlier" | "later", count: number): void => {
+    // The button disappears with the last rows.
+    const edge = which === "earlier" ? list.current!.firstElementChild : list.current!.lastElementChild;
+    if (count <= ROWS) edge!.querySelector("button")!.focus();
+    if (which === "earlier") extend(first - ROWS, end);
+    else extend(first, end + ROWS);
+  };
+  const more = (count: number, which: "earlier" | "later"): VNode | false =>
     count > 0 && (
-      <button class="more" onClick={onClick}>
+      <button class="more" onClick={() => showMore(which, count)}>
         Show {grouped(Math.min(count, ROWS))} of the {grouped(count)} {which} rows
       </button>
     );
   return (
     <>
-      {more(first, "earlier", () => extend(first - ROWS, end))}
+      {more(first, "earlier")}
       <ol ref={list} onKeyDown={onKeyDown}>
         {entries.slice(first, end).map((entry, i) => (
           <li key={first + i}>
@@ -71,7 +81,7 @@ export function EventList({ recording, entries, selection, numbered, follows, on
           </li>
         ))}
       </ol>
-      {more(entries.length - end, "later", () => extend(first, end + ROWS))}
+      {more(entries.length - end, "later")}
       {entries.length === 0 && <p>No events.</p>}
     </>
   );

@@ -1,6 +1,6 @@
 /** The form controls of "what if". They show what they are given, and keep only the text that is being typed. */
 import type { ComponentChildren, VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { Fields } from "./scenario-edits.ts";
 import { hasModifier } from "./tabs.tsx";
 
@@ -11,9 +11,15 @@ interface TextProps {
   readonly onKeyDown: (event: KeyboardEvent) => void;
 }
 
-/** The props of an input or textarea. Leaving it commits its text, as does Enter in an input. Escape drops that text. */
+/** The props of an input or textarea. Leaving it commits its text. In an input, Enter does too, and Escape drops it. */
 export function useText(text: string, onCommit: (text: string) => void): TextProps {
   const [typed, setTyped] = useState<string>();
+  // The Back button goes to another scenario.
+  useEffect(() => {
+    const drop = (): void => setTyped(undefined);
+    addEventListener("hashchange", drop);
+    return () => removeEventListener("hashchange", drop);
+  }, []);
   const commit = (): void => {
     setTyped(undefined);
     if (typed !== undefined && typed !== text) onCommit(typed);
@@ -23,7 +29,8 @@ export function useText(text: string, onCommit: (text: string) => void): TextPro
     onInput: ({ target }) => setTyped((target as HTMLInputElement).value),
     onBlur: commit,
     onKeyDown({ key, target, isComposing }) {
-      if (key === "Enter" && target instanceof HTMLInputElement && !isComposing) commit();
+      if (!(target instanceof HTMLInputElement) || isComposing) return;
+      if (key === "Enter") commit();
       if (key === "Escape") setTyped(undefined);
     },
   };

@@ -73,7 +73,7 @@ export function RunView({ recording, address, toggleTheme, whatIf }: Props): VNo
     ...(hasStates && { i: ["Go to the server state", focusInspector] }),
     h: ["Show or hide heartbeats", () => toggleHidden(address, "heartbeat")],
     t: ["Light or dark", toggleTheme],
-    "?": ["Help", () => update({ tab: "help" })],
+    "?": ["Help", showHelp],
   };
   // Panning must not rebuild the tables.
   const inspector = useMemo(
@@ -100,6 +100,13 @@ export function RunView({ recording, address, toggleTheme, whatIf }: Props): VNo
       </footer>
     </>
   );
+}
+
+function showHelp(): void {
+  // The focus must not go with the panel that is replaced.
+  const details = document.activeElement?.closest("section:not(.inspector)");
+  details?.querySelector<HTMLElement>("[role=tab]:last-child")!.focus();
+  update({ tab: "help" });
 }
 
 function shareOf([from, until]: Span, position: number): number {

@@ -14,6 +14,7 @@ export interface ScenarioFile extends Fields {
 const DEFAULTS = { seed: 1, calmAt: 3000, faults: [] };
 /** After a fault without a length, or one that lasts until the heal. */
 const RECOVERY = 1000;
+const CALM_AT_MAX = 86_400_000;
 /** The fields that add up to a fault's length. */
 const LENGTHS = ["lasts", "down", "age", "stale"];
 
@@ -29,17 +30,33 @@ export function parseFile(text: string): ScenarioFile | undefined {
   }
 }
 
-/** Adds or replaces a fault. Postpones the heal, if that would come before the fault has ended. */
-export function withFault(file: ScenarioFile, index: number, entry: FaultEntry): ScenarioFile {
+/** The scenario of a saved run's text, and the planted bugs that it records. Other text stays as it is. */
+export function withoutRecord(text: string): { readonly scenario: string; readonly mutants?: string[] } {
+  const { version: _version, failure, mutants, ...file } = (parseFile(text) ?? {}) as Fields;
+  const recorded = mutants ?? (failure as Fields | undefined)?.["mutants"];
+  if (!Array.isArray(recorded) || !recorded.every((name) => typeof name === "string")) return { scenario: text };
+  return { scenario: JSON.stringify(file), mutants: recorded };
+}
+
+/**
+ * Adds or replaces a fault, and moves the heal so that it comes after the fault's end. It does not move before `earliest`,
+ * nor into another fault.
+ */
+export function withFault(file: ScenarioFile, index: number, entry: FaultEntry, earliest: number): ScenarioFile {
   const { calmAt, faults } = file;
   const edited = { ...file, faults: faults.toSpliced(index, 1, entry) };
-  if (typeof calmAt !== "number") return edited;
-  const { at } = entry.when;
-  const length = lengthOf(entry);
-  // A trigger fires before the heal, so a fault that fitted still fits if the heal moves by its growth.
-  if (at === undefined) return { ...edited, calmAt: calmAt + Math.max(0, length - lengthOf(faults[index])) };
-  if (typeof at !== "number" || (at < calmAt && at + length <= calmAt)) return edited;
-  return { ...edited, calmAt: Math.ceil(at + (length > 0 ? length + 1 : RECOVERY)) };
+  if (typeof calmAt !== "number" || !Number.isFinite(earliest)) return edited;
+  const neededBy = (one: FaultEntry, growth: number): number => {
+    const { at } = one.when;
+    const length = lengthOf(one);
+    // A trigger fires before the heal, so a fault that fitted still fits if the heal moves by its growth.
+    if (at === undefined) return length + Math.abs(growth) > 0 ? calmAt + growth : 0;
+    if (typeof at !== "number" || (at < earliest && at + length <= earliest)) return 0;
+    return Math.ceil(at + (length > 0 ? length + 1 : RECOVERY));
+  };
+  const others = faults.toSpliced(index, 1).map((one) => Math.min(neededBy(one, 0), calmAt));
+  const own = neededBy(entry, lengthOf(entry) - lengthOf(faults[index]));
+  return { ...edited, calmAt: [...others, own > CALM_AT_MAX ? 0 : own].reduce((a, b) => Math.max(a, b), earliest) };
 }
 
 /** How long a fault really lasts, if the heal ends it early. */

@@ -18,11 +18,17 @@ export type Entry = Item | Line;
 
 export const NO_SELECTION: Address = { run: undefined, event: undefined, at: undefined };
 
-export function selectionIn({ run, event = "", at = "" }: Address, recording: Recording): Selection | undefined {
+/** The time of the user's latest selection, even if that was in the run before an edit. */
+export function chosenTimeIn({ at = "" }: Address): number | undefined {
+  return at !== "" && Number.isFinite(Number(at)) ? Number(at) : undefined;
+}
+
+export function selectionIn(address: Address, recording: Recording): Selection | undefined {
+  const { run, event = "" } = address;
   if (run !== undefined && run !== recording.hash) return undefined;
   const [, isLine, index] = /^(t?)(\d+)$/.exec(event) ?? [];
   const entry = index === undefined ? undefined : (isLine ? recording.timeline : recording.items)?.[Number(index)];
-  const time = at !== "" && Number.isFinite(Number(at)) ? Number(at) : entry?.at;
+  const time = chosenTimeIn(address) ?? entry?.at;
   if (time === undefined) return undefined;
   return { ...(entry && selectionOf(entry, recording)), at: time };
 }

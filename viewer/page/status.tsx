@@ -150,7 +150,7 @@ function Members({ status, own }: { readonly status: Status; readonly own: numbe
           <tr>
             <th>
               {page === undefined || id === own ? `server ${id}` : <a href={page}>server {id}</a>}
-              {id === self && " (this one)"}
+              {id === self && (id === own ? " (this one)" : " (shown here)")}
             </th>
             <td data-title={COLUMNS.role}>{id === leader ? <b>leader</b> : voting ? "voter" : "observer"}</td>
             <td data-title={COLUMNS.address}>{address}</td>

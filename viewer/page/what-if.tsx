@@ -4,10 +4,10 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Draft, Experiment } from "../recording.ts";
 import { currentAddress } from "./address.ts";
 import type { Shown } from "./draft.ts";
-import { draftIn, setDraft } from "./draft.ts";
+import { draftIn, editDraft, replaceDraft } from "./draft.ts";
 import { Inputs, Menu, useText } from "./fields.tsx";
-import type { FaultEntry, ScenarioFile } from "./scenario-edits.ts";
-import { cutShortTo, parseFile, withFault } from "./scenario-edits.ts";
+import type { FaultEntry, Fields, ScenarioFile } from "./scenario-edits.ts";
+import { cutShortTo, parseFile, withFault, withoutRecord } from "./scenario-edits.ts";
 import type { Simulator } from "./simulator.ts";
 import type { Catalogue } from "./worker.ts";
 
@@ -18,6 +18,9 @@ interface Props {
   readonly simulator: Simulator;
   readonly cursor: number;
 }
+
+/** `heal` is the `calmAt` that the scenario or the user has set. `setsHeal`: the user sets it with this change. */
+type Edit = (change: (file: ScenarioFile, heal: number) => ScenarioFile, setsHeal?: boolean) => void;
 
 const OTHER_SEEDS = 50;
 
@@ -42,12 +45,17 @@ export function WhatIf({ draft, original, shown, simulator, cursor }: Props): VN
   const finished = shown.isCurrent ? shown.experiment?.scenario : undefined;
   const text = draft.seed === undefined ? draft.scenario : finished;
   const file = useMemo(() => parseFile(text ?? "") ?? parseFile(finished ?? ""), [text, finished]);
-  const setScenario = (scenario: string): void => setDraft({ scenario, mutants: latest().mutants });
-  const edit = (change: (file: ScenarioFile) => ScenarioFile): void =>
-    setScenario(JSON.stringify(change(isSame(latest(), draft) ? file! : (parseFile(latest().scenario) ?? file!))));
-  const seedBox = useText(draft.seed ?? "", (seed) => setDraft({ ...latest(), seed: seed.trim() || undefined }));
+  const edit: Edit = (change, setsHeal = false) => {
+    const before = latest();
+    const given = isSame(before, draft) ? file! : (parseFile(before.scenario) ?? file!);
+    const heal = Number(before.heal ?? (typeof given.calmAt === "number" ? given.calmAt : NaN));
+    const scenario = JSON.stringify(change(given, heal));
+    editDraft({ scenario, mutants: before.mutants, heal: setsHeal || Number.isNaN(heal) ? undefined : String(heal) });
+  };
+  const setText = (typed: string): void => editDraft({ mutants: latest().mutants, ...withoutRecord(typed) });
+  const seedBox = useText(draft.seed ?? "", (seed) => replaceDraft({ ...latest(), seed: seed.trim() || undefined }));
   // The simulator's layout is easier to read than that of an edit.
-  const jsonBox = useText((draft.scenario.includes("\n") ? text : (finished ?? text)) ?? "", setScenario);
+  const jsonBox = useText((draft.scenario.includes("\n") ? text : (finished ?? text)) ?? "", setText);
   const message = note !== undefined && isSame(note.draft, draft) ? note.text : (shown.error ?? "");
   if (catalogue === undefined) return <p>{message || "Starting the simulator…"}</p>;
 
@@ -56,10 +64,12 @@ export function WhatIf({ draft, original, shown, simulator, cursor }: Props): VN
     const found = await simulator("findFailure", about, OTHER_SEEDS);
     if (found === undefined) say(about, `The schedule also passes with ${OTHER_SEEDS} other seeds.`);
     else if (found.isOwnSeed) say(about, "It already fails with this seed.");
-    else if (isSame(about, latest())) setScenario(found.scenario);
+    else if (isSame(about, latest())) editDraft({ ...about, scenario: found.scenario, seed: undefined });
   };
   const download = async (about: Draft): Promise<void> => {
+    say(about, "Preparing the file…");
     const { name, text: contents } = await simulator("file", about);
+    setNote(undefined);
     const href = URL.createObjectURL(new Blob([contents], { type: "application/json" }));
     Object.assign(document.createElement("a"), { href, download: `${name}.json` }).click();
   };
@@ -70,7 +80,7 @@ export function WhatIf({ draft, original, shown, simulator, cursor }: Props): VN
         <Menu
           label="Catalogue"
           prompt="Load a scenario…"
-          onChoose={(chosen) => setDraft(entries.find(({ label }) => label === chosen))}
+          onChoose={(chosen) => replaceDraft(entries.find(({ label }) => label === chosen))}
         >
           {catalogue.themes.map((theme) => (
             <optgroup label={theme.title}>
@@ -90,7 +100,7 @@ export function WhatIf({ draft, original, shown, simulator, cursor }: Props): VN
         <select
           aria-label="Planted bug"
           value={draft.mutants.join()}
-          onChange={(e) => setDraft({ ...latest(), mutants: e.currentTarget.value.split(",").filter(Boolean) })}
+          onChange={(e) => editDraft({ ...latest(), mutants: e.currentTarget.value.split(",").filter(Boolean) })}
         >
           <option value="">No planted bug</option>
           {draft.mutants.length > 1 && <option>{draft.mutants.join()}</option>}
@@ -99,7 +109,7 @@ export function WhatIf({ draft, original, shown, simulator, cursor }: Props): VN
           ))}
         </select>
         <button onClick={() => attempt(download)}>Download</button>
-        <button onClick={() => setDraft(undefined)}>Reset</button>
+        <button onClick={() => replaceDraft(undefined)}>Reset</button>
       </div>
       <p id="seed-note">
         A seed has several runs, and the seed box shows only the first. <code>vivarium replay SEED</code> tries them
@@ -118,7 +128,7 @@ export function WhatIf({ draft, original, shown, simulator, cursor }: Props): VN
 
 interface ScheduleProps {
   readonly file: ScenarioFile;
-  readonly edit: (change: (file: ScenarioFile) => ScenarioFile) => void;
+  readonly edit: Edit;
   readonly cursor: number;
   /** An example of each kind of fault. */
   readonly kinds: Catalogue["faults"];
@@ -128,13 +138,17 @@ interface ScheduleProps {
 function Schedule({ file, edit, cursor, kinds, onSearch }: ScheduleProps): VNode {
   const { seed, calmAt, faults } = file;
   const firstRow = useRef<HTMLDivElement>(null);
-  const end = Number(calmAt) || Infinity;
+  // A press that leaves a field commits it, and its run may change `now` before the click.
+  const pressed = useRef<Fields | undefined>(undefined);
+  const end = typeof calmAt === "number" ? calmAt : Infinity;
   const now = { at: Math.max(0, Math.floor(cursor / 1000 < end ? cursor / 1000 : end / 2)) };
   const editFault = (index: number, change: (entry: FaultEntry) => Partial<FaultEntry>): void =>
-    edit((latest) => withFault(latest, index, { ...latest.faults[index]!, ...change(latest.faults[index]!) }));
+    edit((latest, heal) =>
+      withFault(latest, index, { ...latest.faults[index]!, ...change(latest.faults[index]!) }, heal),
+    );
   const add = (chosen: string): void => {
     const fault = kinds.find(({ kind }) => kind === chosen)!;
-    edit((latest) => withFault(latest, latest.faults.length, { when: now, fault }));
+    edit((latest, heal) => withFault(latest, latest.faults.length, { when: now, fault }, heal));
   };
   const remove = (index: number): void => {
     // The last row disappears, with the button that has the focus.
@@ -149,7 +163,10 @@ function Schedule({ file, edit, cursor, kinds, onSearch }: ScheduleProps): VNode
             <option>{kind}</option>
           ))}
         </Menu>
-        <Inputs fields={{ seed, calmAt }} onChange={(change) => edit((latest) => ({ ...latest, ...change }))} />
+        <Inputs
+          fields={{ seed, calmAt }}
+          onChange={(change) => edit((latest) => ({ ...latest, ...change }), "calmAt" in change)}
+        />
         <button onClick={onSearch}>Try other latencies</button>
       </div>
       {faults.map((entry, i) => {
@@ -169,7 +186,12 @@ function Schedule({ file, edit, cursor, kinds, onSearch }: ScheduleProps): VNode
               fields={entry.when}
               onChange={(change) => editFault(i, ({ when }) => ({ when: { ...when, ...change } }))}
             />
-            <button onClick={() => editFault(i, () => ({ when: now }))}>Move to {now.at} ms</button>
+            <button
+              onPointerDown={() => (pressed.current = now)}
+              onClick={({ detail }) => editFault(i, () => ({ when: (detail > 0 && pressed.current) || now }))}
+            >
+              Move to {now.at} ms
+            </button>
             {length !== undefined && <mark>ends after {length} ms, when all faults heal</mark>}
           </div>
         );

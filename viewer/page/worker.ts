@@ -6,10 +6,12 @@ import { MUTANT_NAMES, MUTANTS } from "../../core/mutants.ts";
 import type { MutantRow } from "../../core/mutants.ts";
 import { THEMES } from "../../scenarios/themes.ts";
 import { scenarioOf } from "../../sim/explore/explore-seed.ts";
-import { findFailingSeed, writeFailure } from "../../sim/explore/failure-file.ts";
+import { findFailingSeed, readFailure, writeFailure } from "../../sim/explore/failure-file.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { runScenario } from "../../sim/replay/run-scenario.ts";
-import { readScenario, writeScenario } from "../../sim/scenario/file.ts";
+import { departuresOf } from "../../sim/run/account-notes.ts";
+import { writeScenario } from "../../sim/scenario/file.ts";
+import { isWritten } from "../../sim/scenario/origin.ts";
 import { recordScenario } from "../record/scenario.ts";
 import type { Draft, Experiment, PageData } from "../recording.ts";
 import { windowed } from "../recording.ts";
@@ -44,7 +46,11 @@ function textOf({ scenario, seed }: Draft): string {
 function parse(draft: Draft): Parameters<typeof recordScenario> {
   const text = textOf(draft);
   if (text.length > CHARACTERS_MAX) throw new Error(`The page runs scenarios of at most ${CHARACTERS_MAX} characters.`);
-  const scenario = readScenario(text);
+  const { scenario, failure, mutants: recorded = failure?.mutants } = readFailure(text);
+  if (recorded !== undefined && recorded.join() !== draft.mutants.join())
+    throw new Error(
+      `The text records ${recorded.join(", ") || "no planted bug"}. Choose the same under "Planted bug".`,
+    );
   if (scenario.voters + scenario.observers + scenario.clients.length > HOSTS_MAX)
     throw new Error(`The page runs at most ${HOSTS_MAX} hosts.`);
   const mutants = draft.mutants.map((name) => {
@@ -74,7 +80,13 @@ const api: Api = {
   },
   findFailure(draft, count) {
     const [scenario, mutants] = parse(draft);
-    const found = findFailingSeed(scenario, mutants, count);
+    const found = findFailingSeed(
+      scenario,
+      mutants,
+      count,
+      ({ violation, account }) =>
+        violation !== undefined || (isWritten({ scenario }) && departuresOf(scenario, account).length > 0),
+    );
     return found && { scenario: writeScenario(found), isOwnSeed: found.seed === scenario.seed };
   },
   file(draft) {

@@ -40,8 +40,9 @@ export function affectedBy(harms: readonly Harm[], items: readonly Item[]): Line
         line(client, micros(at), `${client} has no connection for ${formatLength(lasted)}`),
       ),
       ...firstOfEach(harm.expiries, ({ client, at }) => {
-        const commit = expiries.of(client).find((item) => item.at === micros(at));
-        return line(client, micros(at), `${client}'s session has expired`, commit);
+        // The leader's decision comes before its commit, which the run may not have reached.
+        const commit = expiries.of(client).find((item) => item.at >= micros(at));
+        return lineAbout(items, commit, commit?.at ?? micros(at), `${client}'s session has expired`);
       }),
       ...firstOfEach(harm.requests, (outcome) => {
         const { client, kind, due, ended, result, error } = outcome;

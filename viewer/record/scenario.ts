@@ -27,8 +27,15 @@ export function withCauses(timeline: Timeline, scenario: Scenario, mutants: Muta
   return { ...timeline, causes: causesOf(recordScenario(scenario, mutants).recording) };
 }
 
-/** Simulates a scenario, with the planted bugs in `mutants`, and returns the data for the run's HTML page. */
-export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {
+/**
+ * Simulates a scenario, with the planted bugs in `mutants`, and returns the data for the run's HTML page. With
+ * `requireFaults`, the run fails if a fault does not happen as written.
+ */
+export function recordScenario(
+  scenario: Scenario,
+  mutants: Mutants,
+  requireFaults: boolean = isWritten({ scenario }),
+): Required<PageData> {
   const log = new EventLog();
   let probe: Probe | undefined;
   const attach: RunOptions["attach"] = (world, _history, truth) => {
@@ -46,10 +53,13 @@ export function recordScenario(scenario: Scenario, mutants: Mutants): Required<P
   const strip = timeline.measured && stripOf(timeline.measured, timeline.outcomes);
   const { impact, measured, outcomes, missed } = timeline;
   const affected = measured && affectedBy(harmsOf(measured, outcomes), recording.items);
-  const isUnmet = violation === undefined && missed.length > 0 && isWritten({ scenario });
-  const failure = isUnmet ? formatUnmetFaults(missed.length) : undefined;
+  const unmet = violation === undefined ? missed : [];
+  const failure = requireFaults && unmet.length > 0 ? formatUnmetFaults(unmet.length) : undefined;
+  // The page's scenario has no record of a failure to excuse these faults, and must pass as this run has.
+  const excused = !requireFaults && isWritten({ scenario }) ? unmet : [];
+  const faults = scenario.faults.map((one) => (excused.includes(one) ? { ...one, optional: true } : one));
   return {
     recording: { ...recording, failure, impact, affected, strip, opening, hash: hash.toString(16) },
-    experiment: { scenario: writeScenario(scenario), mutants: [...mutants] },
+    experiment: { scenario: writeScenario({ ...scenario, faults }), mutants: [...mutants] },
   };
 }
