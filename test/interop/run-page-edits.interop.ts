@@ -217,6 +217,6 @@ test(
           await other.close();
         }
       }),
-      { seed: Number(process.env["CI_SEED"] ?? 1), numRuns: sized(3, 40), endOnFailure: true },
+      { seed: Number(process.env["CI_SEED"] ?? 1), numRuns: sized(2, 40), endOnFailure: true },
     ),
 );

@@ -47,6 +47,7 @@ async function createRecipes({ connect }: Environment): Promise<object[]> {
     new recipes.SharedValue(sessions, "/value", "a"),
     new recipes.TreeCache(sessions, "/group"),
     new recipes.Services(sessions, "/services"),
+    new recipes.Partitioner(sessions, "/shards", ["a"], () => {}),
   ];
 }
 
