@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { spawnSync } from "cross-spawn";
-import { build } from "esbuild";
+import { build, transformSync } from "esbuild";
 import { declarationsOf, reexportedTypes } from "./declarations.mjs";
 
 const ENTRIES = { ".": "net/connect", "./recipes": "recipes/index" };
@@ -15,7 +15,7 @@ const OPTIONAL_PEERS = ["@types/node", "koffi"];
 const stage = mkdtempSync(path.join(tmpdir(), "vivarium-client-"));
 try {
   const entries = Object.values(ENTRIES).map((name) => `dist/${name}.js`);
-  for (const file of await modulesOf([...entries, KERBEROS_HELPER])) cpSync(file, path.join(stage, file));
+  for (const file of await modulesOf([...entries, KERBEROS_HELPER])) write(file, withoutComments(file));
   for (const file of declarationsOf(entries.map((entry) => `./${entry}`))) cpSync(file, path.join(stage, file));
   await writeCommonJs();
   write("package.json", `${JSON.stringify(manifest(), undefined, 2)}\n`);
@@ -29,6 +29,11 @@ try {
 function write(file, text) {
   mkdirSync(path.dirname(path.join(stage, file)), { recursive: true });
   writeFileSync(path.join(stage, file), text);
+}
+
+/** The declarations keep the doc comments, which are a large part of each module. */
+function withoutComments(file) {
+  return transformSync(readFileSync(file, "utf8"), { sourcefile: file }).code;
 }
 
 /** Every module that these may load. Throws if one imports another package. */
