@@ -13,11 +13,9 @@ const GRACE = 5;
 export const partitioner: Claim = {
   name: "partitioner",
   body(world, setting) {
-    const checksOf = (item) => ({
-      section: exclusive(world, `item ${item}`, { grace: GRACE }),
-      checkToken: increasingTokens(world),
-    });
-    const checks = new Map([...new Set([...FIRST, ...LAST])].map((item) => [item, checksOf(item)]));
+    const fits = (items: readonly string[]): boolean => new Set(items).size === items.length;
+    const section = exclusive(world, "one task for each item", { grace: GRACE, fits });
+    const tokenChecks = new Map([...FIRST, ...LAST].map((item) => [item, increasingTokens(world)]));
     const members = new Map();
     for (const name of ["ann", "bob", "cat"]) {
       const main = async (env) => {
@@ -26,10 +24,9 @@ export const partitioner: Claim = {
         const work = async (item, claim) => {
           if (running.has(item)) world.reportViolation("one task for each item in a process", item);
           running.add(item);
-          const { section, checkToken } = checks.get(item);
-          checkToken(claim.token);
+          tokenChecks.get(item)(claim.token);
           const fails = world.now < 3000 && env.random() < 0.1;
-          await holdWhileHeld(claim, () => section.enter(), env, fails ? env.random() * 300 : Infinity);
+          await holdWhileHeld(claim, () => section.enter(item), env, fails ? env.random() * 300 : Infinity);
           // It may outlast the session.
           await env.sleep(env.random() < 0.1 ? 1500 : env.random() * 50);
           running.delete(item);
