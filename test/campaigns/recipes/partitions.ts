@@ -16,6 +16,8 @@ export const partitioner: Claim = {
     const fits = (items: readonly string[]): boolean => new Set(items).size === items.length;
     const section = exclusive(world, "one task for each item", { grace: GRACE, fits });
     const tokenChecks = new Map([...FIRST, ...LAST].map((item) => [item, increasingTokens(world)]));
+    /** By item: the lock's node of its latest task, until that task has settled. */
+    const unsettled = new Map();
     const members = new Map();
     for (const name of ["ann", "bob", "cat"]) {
       const main = async (env) => {
@@ -25,11 +27,16 @@ export const partitioner: Claim = {
           if (running.has(item)) world.reportViolation("one task for each item in a process", item);
           running.add(item);
           tokenChecks.get(item)(claim.token);
+          const node = setting.chroot + claim.path;
+          if (unsettled.has(item) && world.tree(unsettled.get(item)).size > 0)
+            world.reportViolation("a task begins only when the last has settled or lost its session", item);
+          unsettled.set(item, node);
           const fails = world.now < 3000 && env.random() < 0.1;
           await holdWhileHeld(claim, () => section.enter(item), env, fails ? env.random() * 300 : Infinity);
           // It may outlast the session.
           await env.sleep(env.random() < 0.1 ? 1500 : env.random() * 50);
           running.delete(item);
+          if (unsettled.get(item) === node) unsettled.delete(item);
           if (fails) throw new Error("the work has failed");
         };
         const onError = (error) => {
