@@ -82,7 +82,7 @@ const SESSIONS: readonly KeyRow[] = [
     "secretSessionPasswords",
     flag,
     true,
-    "false on any member = a session's password follows from its id, as a downgrade needs it (not in Apache)",
+    "false on any member = a session's password follows from its id, as a return to Apache needs it (not in Apache)",
     (d, v) => (d.server.secretSessionPasswords = v),
   ),
   server(

@@ -11,7 +11,7 @@ import { runNode, runVivarium } from "../support/launch.ts";
 import { MemoryDisk } from "../support/memory-disk.ts";
 
 /** The release whose documented names and JSON fields are promised, and with which an ensemble may be mixed. */
-export const LAST_RELEASE = { version: "0.11.0", commit: "ca0b44e6" };
+export const LAST_RELEASE = { version: "0.12.0", commit: "5913fdc2" };
 
 /** The folders in fixtures. A file manager may have left files of its own beside them. */
 export const RELEASES: readonly string[] = fs

@@ -13,7 +13,11 @@ test("only the guide to upgrades, and the lines about an old release's data, nam
       .filter((release) => release !== version)
       .map((release) => `${page}: ${release}`),
   );
-  expect(named).toEqual(["docs/reference/commands.md: 0.3.0", "docs/reference/data-loss.md: 0.7.0"]);
+  expect(named).toEqual([
+    "docs/reference/commands.md: 0.3.0",
+    "docs/reference/data-loss.md: 0.12.0",
+    "docs/reference/data-loss.md: 0.7.0",
+  ]);
 });
 
 test.each(RUNBOOKS)("each symptom in %s is followed by what can be lost, numbered steps and a check", (page) => {

@@ -89,14 +89,38 @@ async function takeoversOfNewSession(ensemble: Ensemble): Promise<number[]> {
   return counts;
 }
 
-test.each([
-  { from: LAST_RELEASE.version, earlier: lastRelease },
-  { from: "Apache 3.9", earlier: apache },
-  ...fullOnly({ from: "Apache 3.8", earlier: apache }),
-])(
+test(`every session survives a change from ${LAST_RELEASE.version} and back, and can never be taken over`, async () => {
+  const ensemble = await start(lastRelease);
+  const count = await openSessions(ensemble.connectString, PER_MEMBER, SESSION_TIMEOUT);
+  const all = { java: EACH, kazoo: EACH, node: EACH };
+  expect(await count()).toEqual(all);
+  const ids = await ownersAt(ensemble.member(1));
+  expect(ids).toHaveLength(3 * EACH);
+  const expectSecret = async (): Promise<void> => {
+    expect(await takeovers(ensemble, ids)).toEqual([0, 0, 0]);
+    expect(await takeoversOfNewSession(ensemble)).toEqual([0, 0, 0]);
+    expect(await count()).toEqual(all);
+    for (const member of ensemble.members) {
+      expect(new Set(await ownersAt(member))).toEqual(new Set(ids));
+      expect(await awaitStatus(member, /^Mode: /m)).not.toContain("passwords");
+    }
+  };
+  for (const { configFile } of ensemble.members)
+    expect((await run(process.execPath, [COMMAND, "doctor", configFile])).output).toContain("Check passed");
+  for (const launch of [thisRelease, lastRelease]) {
+    const before = epochOf(ensemble);
+    await restartInTurn(ensemble, launch, expectSecret);
+    // The stop of the leader causes one election in any rolling restart.
+    expect(epochOf(ensemble) - before).toBe(1);
+  }
+  await expectSecret();
+  expect(ensemble.alarms()).toEqual([]);
+});
+
+test.each([{ from: "Apache 3.9" }, ...fullOnly({ from: "Apache 3.8" })])(
   "every session survives a change from $from and back, and cannot be taken over in between",
   async (row) => {
-    const ensemble = await start(row.earlier, row.from === "Apache 3.8");
+    const ensemble = await start(apache, row.from === "Apache 3.8");
     const { members } = ensemble;
     const count = await openSessions(ensemble.connectString, PER_MEMBER, SESSION_TIMEOUT);
     const all = { java: EACH, kazoo: EACH, node: EACH };
@@ -154,7 +178,7 @@ test.each([
       members.find((member) => member !== leader)!,
     );
     await expectKept("with the setting");
-    await restartInTurn(ensemble, row.earlier);
+    await restartInTurn(ensemble, apache);
     removeSetting();
     await expectKept("after the downgrade");
     expect(await takeoversOfNewSession(ensemble)).toEqual([1, 1, 1]);
@@ -166,8 +190,8 @@ test.each([
   480_000,
 );
 
-test("status names a member that is absent during an upgrade, and passwords stay public until it has joined", async () => {
-  const ensemble = await start(lastRelease);
+test("status names a member that is absent during a migration, and passwords stay public until it has joined", async () => {
+  const ensemble = await start(apache);
   const [absent, ...present] = ensemble.members as [Member, Member, Member];
   await stop(...ensemble.members);
   present.forEach(thisRelease);
@@ -175,7 +199,7 @@ test("status names a member that is absent during an upgrade, and passwords stay
     await awaitStatus(member, /are public.*: server 1 has not connected since the upgrade\.$/m);
 
   // The others remember what they have heard of it, also over their restart.
-  lastRelease(absent);
+  apache(absent);
   await awaitStatus(absent, /^Mode: follower/m);
   const named = /are public.*: server 1 runs Apache ZooKeeper or an earlier release\.$/m;
   for (const member of present) await awaitStatus(member, named);

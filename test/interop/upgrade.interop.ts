@@ -10,7 +10,6 @@ import { COMMAND } from "../support/project.ts";
 import { addAdminServers } from "./support/admin.ts";
 import { Ensemble, QUICK, NO_WAIT } from "./support/ensemble.ts";
 import { leaveBehind } from "./support/old-members.ts";
-import { awaitLastElection, prepareDowngrade } from "./support/passwords.ts";
 import { Process } from "./support/processes.ts";
 import { buildRelease } from "./support/release.ts";
 import { expectSyncsAndRefusals } from "./support/syncs.ts";
@@ -36,11 +35,9 @@ test("a rolling upgrade and downgrade lose no write and no session, and set noth
   fs.writeFileSync(path.join(first.dataDir, "version-2/rewriting"), REPAIR_REQUESTED);
 
   for (const program of [COMMAND, released]) {
-    if (program === released) await prepareDowngrade(ensemble, first);
     for (const member of ensemble.members) {
       await member.stop();
       member.launch("vivarium", program);
-      if (program === COMMAND && member === ensemble.members.at(-1)) await awaitLastElection(ensemble.members);
       await ensemble.awaitServing(60_000);
       await load.awaitProgress(30_000);
       await load.verify(ensemble.members);
