@@ -10,7 +10,7 @@ const { outputFiles, metafile } = await build({
   bundle: true,
   minify: true,
   define: { VERSION: JSON.stringify(JSON.parse(readFileSync("package.json", "utf8")).version) },
-  target: "es2023",
+  target: "es2025",
   legalComments: "none",
   metafile: true,
   write: false,

@@ -117,9 +117,9 @@ export function hexDump(bytes: Uint8Array): string {
   const rule = `+--------+${"-".repeat(49)}+${"-".repeat(16)}+`;
   const lines = [`         +${"-".repeat(49)}+`, `         |  0  1  2  3  4  5  6  7  8  9  a  b  c  d  e  f |`, rule];
   for (let at = 0; at < bytes.length; at += 16) {
-    const row = [...bytes.subarray(at, at + 16)];
-    const hex = row.map((byte) => ` ${byte.toString(16).padStart(2, "0")}`).join("");
-    const text = row.map((byte) => (byte > 0x1f && byte < 0x7f ? String.fromCharCode(byte) : ".")).join("");
+    const row = bytes.subarray(at, at + 16);
+    const hex = row.toHex().replace(/../g, " $&");
+    const text = Array.from(row, (byte) => (byte > 0x1f && byte < 0x7f ? String.fromCharCode(byte) : ".")).join("");
     lines.push(`|${at.toString(16).padStart(8, "0")}|${hex.padEnd(48)} |${text.padEnd(16)}|`);
   }
   lines.push(rule);

@@ -4,7 +4,6 @@ import { plural } from "../../sim/base/text.ts";
 import { applyPlan } from "../undo/apply.ts";
 import { choicesFor, choicesOf } from "../undo/choices.ts";
 import { Journal } from "../undo/journal.ts";
-import { groupBy } from "../undo/live.ts";
 import type { Import } from "../undo/outcome.ts";
 import { Outcome } from "../undo/outcome.ts";
 import { fullPath, namesOf } from "../undo/paths.ts";
@@ -187,7 +186,7 @@ function describeKept({ zk, plan, outcome }: Import): string[] {
 
 function describeFailures({ failed, messages }: Outcome, chroot: string): string[] {
   return Array.from(
-    groupBy(failed, ({ kind, error }) => `${kind} ${error}`),
+    Map.groupBy(failed, ({ kind, error }) => `${kind} ${error}`),
     ([cause, same]) => {
       const more = same.length > NAMED ? " With --json, the shell names them all." : "";
       return `FAILED for ${plural(same.length, same[0]!.kind)}: ${namesOf(chroot, same, NAMED)} (${messages.get(cause)!})${more}`;

@@ -2,7 +2,7 @@
 import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { WriteOperation } from "../../core/client/index.ts";
 import type { Session } from "./live.ts";
-import { ATTEMPTS, BATCH_BYTES, BATCH_NODES, groupBy, inWindow, readCounter, versionsBetween } from "./live.ts";
+import { ATTEMPTS, BATCH_BYTES, BATCH_NODES, inWindow, readCounter, versionsBetween } from "./live.ts";
 import type { Import } from "./outcome.ts";
 import { attemptEach } from "./outcome.ts";
 import { childPath } from "./paths.ts";
@@ -16,7 +16,7 @@ export async function advanceAll(run: Import, kind: "counter" | "version", taken
   const failed = new Set(outcome.failed.map(({ path }) => path));
   const all = plan.of(`${kind} advance`).filter(({ path }) => !taken.has(path));
   // A counter with many batches fills the window by itself.
-  const turns = groupBy(all, ({ path, wanted, next }) => kind === "counter" && wanted - next > BATCH_NODES && path);
+  const turns = Map.groupBy(all, ({ path, wanted, next }) => kind === "counter" && wanted - next > BATCH_NODES && path);
   for (const turn of turns.values())
     await attemptEach(run, kind, turn, async ({ path, wanted, next }) => {
       try {

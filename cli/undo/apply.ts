@@ -4,7 +4,6 @@ import { advanceAll } from "./advance.ts";
 import { Creator } from "./create.ts";
 import { displacedRow, looksForNewer } from "./decide.ts";
 import { renumber } from "./displaced.ts";
-import { groupBy } from "./live.ts";
 import { settleNewer } from "./newer.ts";
 import type { Import } from "./outcome.ts";
 import { bySequence } from "./paths.ts";
@@ -41,7 +40,7 @@ async function bringBackDisplaced(run: Import): Promise<void> {
   const { plan, outcome } = run;
   const roots = plan.of("displaced renumber").sort(bySequence);
   if (roots.length === 0) return;
-  for (const [parent, siblings] of groupBy(roots, ({ path }) => parentPath(path)))
+  for (const [parent, siblings] of Map.groupBy(roots, ({ path }) => parentPath(path)))
     await renumber(run, parent, siblings);
   const back = roots.filter(({ path }) => plan.copies.has(path));
   for (const { path } of back) outcome.renumbered.push({ path, to: plan.copies.get(path)! });

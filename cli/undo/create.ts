@@ -7,7 +7,7 @@ import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { parentPath } from "../../core/tree/paths.ts";
 import { PROVISIONAL, UNFINISHED } from "./acls.ts";
 import { isDisplaced } from "./decide.ts";
-import { BATCH_BYTES, BATCH_NODES, compare, groupBy, identityOf, inWindow } from "./live.ts";
+import { BATCH_BYTES, BATCH_NODES, compare, identityOf, inWindow } from "./live.ts";
 import type { Import } from "./outcome.ts";
 import { attemptEach } from "./outcome.ts";
 import type { Plan } from "./plan.ts";
@@ -40,7 +40,7 @@ export class Creator {
     for (const node of await this.#settleUnsure([...left])) left.delete(node);
     const rest = stage.filter((node) => left.has(node));
     await this.#begin(rest);
-    for (const [, level] of [...groupBy(rest, ({ path }) => path.split("/").length)].sort(([a], [b]) => a - b)) {
+    for (const [, level] of [...Map.groupBy(rest, ({ path }) => path.split("/").length)].sort(([a], [b]) => a - b)) {
       const nodes = run.journal.sending(level, (node) => this.#sequentialOf([node]));
       await attemptEach(run, "node", nodes, (node) => this.#createOne(node));
     }
@@ -123,7 +123,7 @@ export class Creator {
       else if (live !== undefined && live.version !== 0) rewritten.add(node);
     });
     this.#onCreated(settled);
-    for (const [parent, siblings] of groupBy(unsure, ({ path }) => parentPath(path))) {
+    for (const [parent, siblings] of Map.groupBy(unsure, ({ path }) => parentPath(path))) {
       await journal.readParent(parent);
       for (const node of journal.judge(parent, siblings, (one) => rewritten.has(one)).doubtful) {
         this.#run.outcome.fail("node", node.path, DOUBTFUL);

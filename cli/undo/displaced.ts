@@ -12,7 +12,7 @@ import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { parentPath } from "../../core/tree/paths.ts";
 import { isOpenToAll, isSameAcl, UNFINISHED } from "./acls.ts";
 import type { Existing } from "./live.ts";
-import { groupBy, identityOf, inspect, inWindow, NODES_IN_FLIGHT, readCounter, unless } from "./live.ts";
+import { identityOf, inspect, inWindow, NODES_IN_FLIGHT, readCounter, unless } from "./live.ts";
 import type { Import } from "./outcome.ts";
 import { attemptEach } from "./outcome.ts";
 import { childPath, prefixOf, sequenceOf } from "./paths.ts";
@@ -39,7 +39,7 @@ export async function findCopies(run: Import, siblings: readonly ExportedNode[])
     .filter((path) => sequenceOf(path) >= counter && prefixes.has(prefixOf(path)) && !known.has(path))
     .sort();
   if (newer.length === 0) return true;
-  const waiting = groupBy(siblings.toReversed(), ({ path, data }) => keyOf(path, data));
+  const waiting = Map.groupBy(siblings.toReversed(), ({ path, data }) => keyOf(path, data));
   let isComplete = true;
   for (let at = 0; at < newer.length; at += NODES_IN_FLIGHT) {
     const some = newer.slice(at, at + NODES_IN_FLIGHT);

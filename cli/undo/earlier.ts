@@ -4,7 +4,7 @@ import { parentPath } from "../../core/tree/paths.ts";
 import type { Recalled } from "./decide.ts";
 import { isDisplaced } from "./decide.ts";
 import { findCopies, mayBeCopy } from "./displaced.ts";
-import { groupBy, inspect, inWindow, isSameData } from "./live.ts";
+import { inspect, inWindow, isSameData } from "./live.ts";
 import type { Import } from "./outcome.ts";
 import { bySequence, childPath, sequenceOf } from "./paths.ts";
 
@@ -16,13 +16,13 @@ export async function recallEarlier(run: Import, nodes: readonly ExportedNode[])
   if (live.size === 0 && !journal.hasEarlierImport) return recalled;
   const note = (node: ExportedNode, fact: Recalled): unknown => recalled.set(node, { ...recalled.get(node), ...fact });
   const isAway = (node: ExportedNode): boolean | undefined => !live.has(node) || isDisplaced(live.get(node)!);
-  const byParent = groupBy(nodes, (node) => (plan.isSequential(node) ? parentPath(node.path) : ""));
+  const byParent = Map.groupBy(nodes, (node) => (plan.isSequential(node) ? parentPath(node.path) : ""));
   const parents = nodes.filter(({ path }) => byParent.has(path));
   await inWindow(parents, async (parent) => {
     await journal.readParent(parent.path);
-    const byRecord = groupBy(byParent.get(parent.path)!, (node) => journal.earlier(node) !== undefined);
+    const byRecord = Map.groupBy(byParent.get(parent.path)!, (node) => journal.earlier(node) !== undefined);
     await inWindow(byRecord.get(true) ?? [], async (node) => note(node, await recall(run, node)));
-    const unknown = groupBy(byRecord.get(false) ?? [], isAway);
+    const unknown = Map.groupBy(byRecord.get(false) ?? [], isAway);
     journal.markBack(unknown.get(false) ?? []);
     const away = unknown.get(true) ?? [];
     // A missing node may have a copy too: the newer node that had displaced it may be gone by now.

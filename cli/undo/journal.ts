@@ -15,7 +15,6 @@ import { CommandError } from "../shell/types.ts";
 import { JournalFile } from "./journal-file.ts";
 import type { Session } from "./live.ts";
 import { counterOf } from "../../core/client/counters.ts";
-import { groupBy } from "./live.ts";
 import { fullPath } from "./paths.ts";
 
 /** More would save syncs, and leave more creates without a known outcome after an interruption. */
@@ -197,7 +196,7 @@ export class Journal {
   ): { readonly doubtful: ExportedNode[]; readonly unsent: ExportedNode[] } {
     const [{ sent }, now] = [this.#childrenOf(parent), this.#live.get(parent)!.counts];
     const [doubtful, unsent]: [ExportedNode[], ExportedNode[]] = [[], []];
-    for (const [txn, nodes] of groupBy(away, (node) => sent.get(keyOf(node)))) {
+    for (const [txn, nodes] of Map.groupBy(away, (node) => sent.get(keyOf(node)))) {
       if (txn === undefined) continue;
       const { counts, isCopy } = txn;
       // A copy is found by its data, so it may still exist with other data.
@@ -218,7 +217,7 @@ export class Journal {
   }
 
   #recordAll(change: Change, nodes: readonly ExportedNode[]): void {
-    for (const [parent, siblings] of groupBy(nodes, ({ path }) => parentPath(path)))
+    for (const [parent, siblings] of Map.groupBy(nodes, ({ path }) => parentPath(path)))
       this.#record(parent, change, siblings.map(keyOf));
   }
 

@@ -114,16 +114,6 @@ export function isSameData(a: Uint8Array | null, b: Uint8Array | null): boolean 
   return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
 }
 
-export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.has(key)) groups.get(key)!.push(item);
-    else groups.set(key, [item]);
-  }
-  return groups;
-}
-
 /** Begins `act` for the items in order, with a limited number under way. The first error ends it. */
 export async function inWindow<Item>(
   items: Iterable<Item>,

@@ -6,7 +6,7 @@ import { CommandError } from "../shell/types.ts";
 import { isOpenToAll } from "./acls.ts";
 import { decideAdvance, looksForNewer } from "./decide.ts";
 import { recallEarlier } from "./earlier.ts";
-import { compare, groupBy, inWindow, NODES_IN_FLIGHT, unless, versionsBetween } from "./live.ts";
+import { compare, inWindow, NODES_IN_FLIGHT, unless, versionsBetween } from "./live.ts";
 import { findNewer } from "./newer.ts";
 import type { Import } from "./outcome.ts";
 import { fullPath, namesOf, sequenceOf } from "./paths.ts";
@@ -117,7 +117,7 @@ async function addNewer(run: Import, inPlace: readonly ExportedNode[]): Promise<
 /** Also finds the nodes whose ACLs would keep the import from advancing them, or from creating their children. */
 function addAdvances(plan: Plan, nodes: readonly ExportedNode[]): void {
   const { creates, counters, versions } = plan.choices;
-  const byParent = groupBy(nodes, ({ path }) => (path === "/" ? "" : parentPath(path)));
+  const byParent = Map.groupBy(nodes, ({ path }) => (path === "/" ? "" : parentPath(path)));
   const kept = new Set(plan.of("data keep", "data keep survivor"));
   // With a higher version, they would no longer be placeholders for the import that fills them.
   const unfilled = new Set(plan.of("data keep placeholder"));

@@ -3,7 +3,6 @@
  * the AuthenticationProviders). `world`, `auth` and `super` have no provider: acl.ts handles them.
  */
 import type { Address } from "../actor.ts";
-import { base64 } from "../base/base64.ts";
 import type { AuthConfig, DigestAlgorithm } from "../config.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import type { Id } from "../protocol/data.ts";
@@ -102,7 +101,7 @@ export class AuthProviders {
 
 /** `user:base64(digest of the whole text)`; the whole text is the user when there is no colon. */
 export function digestId(text: string, algorithm: DigestAlgorithm): string {
-  return `${userOfDigest(text)}:${base64(DIGEST_ALGORITHMS[algorithm].hash(encodeUtf8(text)))}`;
+  return `${userOfDigest(text)}:${DIGEST_ALGORITHMS[algorithm].hash(encodeUtf8(text)).toBase64()}`;
 }
 
 /** `ids` and those of `more` that are not among them: a connection's ids are a set. */

@@ -50,6 +50,16 @@ export class KeyedMap<K extends Key, V> implements Map<K, V> {
     return this;
   }
 
+  getOrInsert(key: K, value: V): V {
+    return this.#values.getOrInsert(isSeeded(key) ? key : this.#slotFor(key), value);
+  }
+
+  getOrInsertComputed(key: K, compute: (key: K) => V): V {
+    // The slot is made afterwards, because `compute` may throw or change this map.
+    if (!this.has(key)) this.set(key, compute(key));
+    return this.get(key)!;
+  }
+
   delete(key: K): boolean {
     if (isSeeded(key)) return this.#values.delete(key);
     const slot = this.#find(key);

@@ -89,11 +89,11 @@ function proofs(
   encode: (text: string) => Uint8Array,
 ): { client: string; server: string } {
   const { username, realm, nonce, cnonce, authzid, "digest-uri": uri } = Object.fromEntries(fields);
-  const hex = (text: string): string => bytesToHex(md5(encodeUtf8(text)));
+  const hex = (text: string): string => md5(encodeUtf8(text)).toHex();
   const secret = md5(concatBytes(encode(`${username}:`), encode(`${realm}:`), encode(password)));
-  const session = bytesToHex(
-    md5(concatBytes(secret, encodeUtf8(`:${nonce}:${cnonce}${authzid === undefined ? "" : `:${authzid}`}`))),
-  );
+  const session = md5(
+    concatBytes(secret, encodeUtf8(`:${nonce}:${cnonce}${authzid === undefined ? "" : `:${authzid}`}`)),
+  ).toHex();
   const proof = (method: string): string =>
     hex(`${session}:${nonce}:${FIRST_USE}:${cnonce}:auth:${hex(`${method}:${uri}`)}`);
   return { client: proof("AUTHENTICATE"), server: proof("") };
@@ -101,10 +101,6 @@ function proofs(
 
 function concatBytes(...parts: Uint8Array[]): Uint8Array {
   return Uint8Array.from(parts.flatMap((part) => [...part]));
-}
-
-function bytesToHex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 function latin1IfPossible(text: string): Uint8Array {

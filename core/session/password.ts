@@ -7,7 +7,6 @@
  */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
-import { hexToBytes } from "@noble/hashes/utils.js";
 import type { SessionId } from "../base/ids.ts";
 
 const PASSWORD_BYTES = 16;
@@ -40,7 +39,7 @@ export function publicPassword(session: SessionId): Uint8Array {
 
 /** The secret passwords of `key`, which is in hexadecimal: the first half of HMAC-SHA256 over the id's eight bytes. */
 export function secretPasswords(key: string): (session: SessionId) => Uint8Array {
-  const keyed = hmac.create(sha256, hexToBytes(key));
+  const keyed = hmac.create(sha256, Uint8Array.fromHex(key));
   const scratch = keyed.clone();
   const id = new Uint8Array(8);
   const view = new DataView(id.buffer);

@@ -1,5 +1,5 @@
 /** A server's session passwords: it issues and checks them, and keeps their state (session/password-state.ts) on disk. */
-import { bytesToHex, randomBytes } from "@noble/hashes/utils.js";
+import { randomBytes } from "@noble/hashes/utils.js";
 import type { Context, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { logRefusal } from "../base/invalid.ts";
@@ -63,7 +63,7 @@ export class SessionPasswords {
   *load(io: DiskIo): DiskJob {
     const text = yield* this.file.read(io);
     this.state = typeof text === "string" ? parseState(text) : undefined;
-    this.#useKey(this.state?.key ?? bytesToHex((io.cx.randomBytes ?? randomBytes)(KEY_BYTES)));
+    this.#useKey(this.state?.key ?? (io.cx.randomBytes ?? randomBytes)(KEY_BYTES).toHex());
     this.#isKeyLost = this.state === undefined && (text !== undefined || this.file.hasMark);
     if (!this.#isKeyLost) return;
     const failure = typeof text === "object" ? text.error : text === undefined ? "it is missing" : "it is damaged";

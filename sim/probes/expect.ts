@@ -43,16 +43,19 @@ const BYTES_SHOWN = 16;
 
 /** Text as text, and anything else in hexadecimal. */
 function excerpt(bytes: Uint8Array, from: number): string {
-  const part = [...bytes.subarray(from, from + BYTES_SHOWN)];
+  const part = bytes.subarray(from, from + BYTES_SHOWN);
   if (part.length === 0) return "the end";
   const isText = part.length > 1 && part.every((byte) => byte === 0x0a || (byte >= 0x20 && byte < 0x7f));
-  const hex = part.map((byte) => byte.toString(16).padStart(2, "0")).join(" ");
+  const hex = part.toHex().replace(/..(?=.)/g, "$& ");
   return `${isText ? JSON.stringify(String.fromCharCode(...part)) : hex}${bytes.length > from + BYTES_SHOWN ? " …" : ""}`;
 }
 
 /** In `template`, `#` stands for any number. */
 export function expectText(what: string, found: string, template: string): void {
-  const pattern = template.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&").replaceAll("#", "[0-9.]+");
+  const pattern = template
+    .split("#")
+    .map((part) => RegExp.escape(part))
+    .join("[0-9.]+");
   if (!new RegExp(`^${pattern}$`).test(found)) expectEqual(what, found, template);
 }
 

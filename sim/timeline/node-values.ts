@@ -72,7 +72,7 @@ function formatBytes(bytes: Uint8Array, previous: Uint8Array | undefined, next: 
   const ranges = shownRanges(bytes, [previous, next], isText ? TEXT : BINARY);
   const parts = (isText ? merged(ranges.map((range) => wholeCharacters(bytes, range))) : merged(ranges)).map(
     ([start, end]) => {
-      const part = isText ? decodeUtf8(bytes, start, end) : hexOf(bytes.subarray(start, end));
+      const part = isText ? decodeUtf8(bytes, start, end) : bytes.subarray(start, end).toHex();
       return { text: end < bytes.length ? `${part}…` : part, isWhole: end - start === bytes.length };
     },
   );
@@ -118,10 +118,6 @@ function wholeCharacters(bytes: Uint8Array, [start, end]: Range): Range {
 function quoted(text: string): string {
   const quote = text.includes('"') && !text.includes("'") ? "'" : '"';
   return `${quote}${printable(text.replaceAll("\\", "\\\\").replaceAll(quote, `\\${quote}`))}${quote}`;
-}
-
-function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 function isEqual(a: Uint8Array, b: Uint8Array): boolean {

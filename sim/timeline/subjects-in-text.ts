@@ -19,7 +19,7 @@ const PATH = /(?<![\w/])\/[^\s,;:()"]*/g;
 
 /** Those of `hosts` whose names occur in a text as whole words. */
 export function hostsIn(text: string, hosts: readonly string[]): string[] {
-  return hosts.filter((host) => new RegExp(`(?<!\\w)${host.replace(/\W/g, "\\$&")}(?!\\w)`).test(text));
+  return hosts.filter((host) => new RegExp(`(?<!\\w)${RegExp.escape(host)}(?!\\w)`).test(text));
 }
 
 export function withSubjects(violation: Violation, names: readonly string[], history: ClientEvents): Violation {

@@ -1,5 +1,5 @@
 /** Classifies and describes the errors of the code under test. */
-import { inspect, types } from "node:util";
+import { inspect } from "node:util";
 
 /** What a simulated process throws when it calls `process.exit`. */
 export class ProcessExit extends Error {
@@ -23,7 +23,7 @@ export class NotSimulatedError extends Error {
 
 /** Also an error from another realm, as Node's own are under jest. */
 export function isError(value: unknown): value is Error & { readonly code?: unknown } {
-  return value instanceof Error || types.isNativeError(value);
+  return value instanceof Error || Error.isError(value);
 }
 
 /**

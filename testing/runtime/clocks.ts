@@ -3,13 +3,6 @@ import os from "node:os";
 import { patch, wrap } from "./patch.ts";
 import { running } from "./process-actor.ts";
 
-interface Temporal {
-  readonly Now: { timeZoneId(): string };
-  readonly Instant: {
-    fromEpochMilliseconds(millis: number): { toZonedDateTimeISO(zone: unknown): Record<string, () => unknown> };
-  };
-}
-
 export function installClocks(): void {
   installIntl();
   patch(os, "uptime", (process) => process.readClock("now") / 1000);
@@ -22,8 +15,8 @@ export function installClocks(): void {
     const isOpen = end === undefined && !("end" in options) && !("duration" in options);
     return isOpen ? real(name, { ...options, end: process.readClock("now") }) : real(...args);
   });
-  const temporal = Reflect.get(globalThis, "Temporal") as Temporal | undefined;
-  if (temporal !== undefined) installTemporal(temporal);
+  // Some builds of Node 26 lack it.
+  if (typeof Temporal !== "undefined") installTemporal();
 }
 
 /** Without a date argument, a formatter reads the current time. */
@@ -43,12 +36,18 @@ function installIntl(): void {
   wrap(prototype, "formatToParts", (_process, real, [date]) => real(orNow(date)));
 }
 
-function installTemporal({ Now, Instant }: Temporal): void {
+function installTemporal(): void {
+  const { Now, Instant } = Temporal;
   wrap(Now, "instant", (process) => Instant.fromEpochMilliseconds(process.readClock("wall")));
-  for (const name of ["zonedDateTime", "plainDateTime", "plainDate", "plainTime"]) {
-    wrap(Now, `${name}ISO`, (process, _real, [zone = Now.timeZoneId()]) => {
-      const zoned = Instant.fromEpochMilliseconds(process.readClock("wall")).toZonedDateTimeISO(zone);
-      return name === "zonedDateTime" ? zoned : zoned[`toP${name.slice(1)}`]!();
-    });
+  const views: Record<string, (zoned: Temporal.ZonedDateTime) => unknown> = {
+    zonedDateTimeISO: (zoned) => zoned,
+    plainDateTimeISO: (zoned) => zoned.toPlainDateTime(),
+    plainDateISO: (zoned) => zoned.toPlainDate(),
+    plainTimeISO: (zoned) => zoned.toPlainTime(),
+  };
+  for (const [name, view] of Object.entries(views)) {
+    wrap(Now, name, (process, _real, [zone = Now.timeZoneId()]) =>
+      view(Instant.fromEpochMilliseconds(process.readClock("wall")).toZonedDateTimeISO(zone as Temporal.TimeZoneLike)),
+    );
   }
 }

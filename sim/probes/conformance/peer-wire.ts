@@ -93,7 +93,7 @@ function decodePacket(bytes: Uint8Array): string {
 export function formatSent(bytes: Uint8Array): string {
   const r = new Reader(bytes);
   const [type, zxid, length] = [r.int(), r.int64(), r.int()];
-  const fields = Array.from(restOf(r), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const fields = restOf(r).toHex();
   const shown = zxid < 0n ? zxid : `${(zxid >> 32n).toString(16)}:${(zxid & 0xffff_ffffn).toString(16)}`;
   return `${packetName(type)} (zxid ${shown}, length ${length}, then ${fields.replace(/.{8}(?=.)/g, "$& ") || "nothing"})`;
 }

@@ -1,6 +1,5 @@
 /** Tests DIGEST-MD5 logins of clients against RFC 2831, and that peers without a login are refused. */
 import { md5 } from "@noble/hashes/legacy.js";
-import { bytesToHex } from "@noble/hashes/utils.js";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
@@ -22,7 +21,7 @@ const MISTAKES = [
   { qop: "auth-conf" },
   { "digest-uri": "zookeeper/other" },
 ];
-const hex = (text: string, prefix: Field = []): string => bytesToHex(md5(jute(prefix, encodeUtf8(text))));
+const hex = (text: string, prefix: Field = []): string => md5(jute(prefix, encodeUtf8(text))).toHex();
 
 /** The part that Apache's server passes too. */
 export function probeSaslLogins(bed: Testbed): void {

@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import { AuthProviders, digestId, mergeIds } from "../../../core/auth/providers.ts";
 import { DIGEST_ALGORITHM_NAMES, DIGEST_ALGORITHMS } from "../../../core/auth/digest-algorithms.ts";
-import { base64 } from "../../../core/base/base64.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import type { AuthConfig } from "../../../core/config.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
@@ -14,12 +13,6 @@ const SUPER_DIGEST = "super:r6E2C++zNwVMDz3XvPehmL0jqnY=";
 function providers(config: Partial<AuthConfig> = {}): AuthProviders {
   return new AuthProviders({ ...DEFAULT_SERVER_CONFIG.auth, extraSchemes: ["x509", "ensemble"], ...config });
 }
-
-test("base64 encoding adds the standard padding", () => {
-  const padded = ["", "f", "fo", "foo", "foob"].map((text) => base64(encodeUtf8(text)));
-  expect(padded).toEqual(["", "Zg==", "Zm8=", "Zm9v", "Zm9vYg=="]);
-  expect(base64(Uint8Array.of(0xfb, 0xff, 0xfe))).toBe("+//+");
-});
 
 test.each([
   ["super:adm", SUPER_DIGEST],

@@ -68,6 +68,9 @@ test("KeyedMap: has the entries and the order of a Map after any changes", async
         if (choice === 0) for (const each of [map, model]) each.clear();
         else if (choice === 1) map.renew();
         else if (choice < (at < 150 ? 20 : 95)) expect(map.delete(key)).toBe(model.delete(key));
+        else if (choice % 3 === 0) expect(map.getOrInsert(key, at)).toBe(model.getOrInsert(key, at));
+        else if (choice % 3 === 1)
+          expect(map.getOrInsertComputed(key, String)).toBe(model.getOrInsertComputed(key, String));
         else for (const each of [map, model]) each.set(key, at);
       }
       expect([[...map], [...map.keys()], [...map.values()]]).toEqual([
