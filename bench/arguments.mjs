@@ -1,4 +1,4 @@
-// Argument checks for the benchmarks that run without tsx. A usage error is one line, and exits with 2.
+// Argument checks for the benchmarks that are written in JavaScript. A usage error is one line, and exits with 2.
 import { existsSync } from "node:fs";
 import path from "node:path";
 

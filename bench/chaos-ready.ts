@@ -1,5 +1,5 @@
 /**
- * `npx tsx bench/chaos-ready.ts`, after a build: the time until three servers serve. Ours is from launching `vivarium chaos` until
+ * `node bench/chaos-ready.ts`, after a build: the time until three servers serve. Ours is from launching `vivarium chaos` until
  * it runs the command; Apache's from launching three JVMs until all answer `srvr`, with the same tick and no fsync or proxy.
  */
 import { existsSync } from "node:fs";

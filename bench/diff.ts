@@ -1,4 +1,4 @@
-/** `npx tsx bench/diff.ts`: how long a follower takes to receive and log a long DIFF, by its own `follower_sync_time`. */
+/** `node bench/diff.ts`: how long a follower takes to receive and log a long DIFF, by its own `follower_sync_time`. */
 import fs from "node:fs";
 import path from "node:path";
 import { whole } from "../cli/options/integer.ts";

@@ -1,4 +1,4 @@
-/** `npx tsx bench/session-end.ts`: what `enforceQuota` and quotas add to the end of a large session. Linux only. */
+/** `node bench/session-end.ts`: what `enforceQuota` and quotas add to the end of a large session. Linux only. */
 import fs from "node:fs";
 import { connect } from "../net/client/client.ts";
 import { startServer } from "../test/interop/support/servers.ts";

@@ -1,4 +1,4 @@
-/** `npx tsx bench/undo.ts`: an export against a restart on the same files, an import against W5, and its advancing. */
+/** `node bench/undo.ts`: an export against a restart on the same files, an import against W5, and its advancing. */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";

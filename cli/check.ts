@@ -21,7 +21,7 @@ import { MORE_MEMORY, readLargeText } from "../net/system/large-file.ts";
 import { recordHistory } from "../viewer/record/history.ts";
 import type { PageData } from "../viewer/recording.ts";
 import type { PageOptions } from "./options/page.ts";
-import { writePage } from "./options/page.ts";
+import { checkPage, writePage } from "./options/page.ts";
 import { UsageError } from "./options/usage.ts";
 import { checkOutputs } from "./options/output.ts";
 import { RUN_PAGE } from "./options/output-kinds.ts";
@@ -85,6 +85,7 @@ async function check(file: string, options: CheckOptions): Promise<number> {
   const name = file === "-" ? "standard input" : file;
   let recorded: Recorded | undefined;
   try {
+    checkPage(options);
     checkOutputs([{ flag: "--html", file: options.html, kind: RUN_PAGE }]);
     recorded = readHistory(textOf(file));
     const modelName = options.model ?? recorded.model ?? guessModel(recorded);

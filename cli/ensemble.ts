@@ -1,6 +1,5 @@
 /** `vivarium ensemble`: runs an ensemble on this machine, one process per server, and prints each change of leader. */
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { Option } from "commander";
 import type { Command } from "commander";
 import { linkTo } from "../core/base/manual.ts";
@@ -19,6 +18,7 @@ import type { Report } from "../real/servers/supervision.ts";
 import { whole } from "./options/integer.ts";
 import type { EnsembleOptions } from "./ensemble-options.ts";
 import { escapeLine, formatComplaint } from "../core/base/printable.ts";
+import { programFile, vivariumCommand } from "../real/program.ts";
 
 const SERVERS_MAX = 9;
 const RESTART_MS = 1000;
@@ -113,7 +113,7 @@ class LocalEnsemble {
       reported: (member: Member, report: Report) => this.#reported(member, report),
       ended: (member: Member, ending: ProcessEnd) => this.#ended(member, ending),
     };
-    const program = fileURLToPath(new URL("./main.js", import.meta.url));
+    const program = programFile("cli/main");
     const command = [program, "serve", "--supervised", "--strict", "--log-level", options.logLevel];
     this.#members = servers.map((server) => new Member(server, [...command, server.configFile], events));
   }
@@ -174,7 +174,7 @@ class LocalEnsemble {
     standardOutput().write(`
   A ZooKeeper ensemble is listening on ${hosts}
   Its data and logs are in ${escapeLine(path.resolve(this.#options.dataDir))}
-  In another terminal:   npx vivarium shell -server ${hosts}
+  In another terminal:   ${vivariumCommand()} shell -server ${hosts}
   Status page:           ${page}
   To see a fail-over:    ${killCommand(pid!)}
   To stop it:            Ctrl-C

@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 /** The `vivarium` command. Each subcommand is a module that is loaded only when it runs, which keeps the start fast. */
-import { readFileSync } from "node:fs";
 import { Command } from "commander";
 import { addAliases } from "./options/aliases.ts";
 import { GROUPS } from "./subcommands.ts";
 import { cite } from "../core/base/manual.ts";
 import { escapeControls } from "../core/base/printable.ts";
+import { VERSION } from "../real/version.ts";
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   // `serve`, `explore` and others add their own listener, and keep running.
@@ -17,7 +17,7 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 });
 const program = new Command("vivarium")
   .description("A ZooKeeper-compatible server, client and deterministic simulator")
-  .version(packageVersion(), "-V, --version", "print the version of this package")
+  .version(VERSION, "-V, --version", "print the version of this package")
   // Options belong to the command that they come after: "explore" and "explore merge" both have an --out.
   .enablePositionalOptions()
   .showHelpAfterError("(vivarium --help lists the commands)")
@@ -41,8 +41,3 @@ for (const { heading, commands } of GROUPS) {
 program.commandsGroup("Help:").helpCommand("help [command]", "show the options of a command");
 program.addHelpText("after", `\nTo test Node code in its unit tests, follow ${cite("tutorial")}.`);
 await program.parseAsync();
-
-function packageVersion(): string {
-  const text = readFileSync(new URL("../../package.json", import.meta.url), "utf8");
-  return (JSON.parse(text) as { version: string }).version;
-}

@@ -1,8 +1,18 @@
-import { existsSync } from "node:fs";
+/** Finds and names the programs of this package, which runs either built or, in a clone, from its sources. */
+import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { shellQuote } from "../core/base/printable.ts";
+import { IS_SOURCE } from "../net/system/package-files.ts";
+import { isWindows } from "../net/system/platform.ts";
 
-/** The path of a built program of this folder. When tests run the TypeScript sources, it is in dist. */
+/** A module for a process or thread, in the form in which this one runs. `name` is its path without an extension. */
 export function programFile(name: string): string {
-  const beside = fileURLToPath(new URL(`./${name}`, import.meta.url));
-  return existsSync(beside) ? beside : fileURLToPath(new URL(`../dist/real/${name}`, import.meta.url));
+  return fileURLToPath(new URL(`../${name}.${IS_SOURCE ? "ts" : "js"}`, import.meta.url));
+}
+
+/** How a printed command begins. In a clone, npx runs the build, which may be missing or older than the sources. */
+export function vivariumCommand(): string {
+  const main = programFile("cli/main");
+  if (!IS_SOURCE || process.argv[1] !== main) return "npx vivarium";
+  return `node ${shellQuote(path.relative("", main), isWindows())}`;
 }

@@ -1,6 +1,7 @@
 /** Assembles self-contained pages from the bundles that build.mjs writes. The only file of the viewer that needs Node. */
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { needsBuild } from "../core/base/manual.ts";
 import type { PageData } from "./recording.ts";
 import { windowed } from "./recording.ts";
 
@@ -8,7 +9,14 @@ const ASSETS = new URL(import.meta.url.endsWith(".ts") ? "../dist/viewer/assets/
 const DATA_BLOCK = '<script type="application/json" id="data">';
 const asset = (name: string): string => readFileSync(new URL(name, ASSETS), "utf8");
 
+/** Why no run page can be written, in a clone that is not built. */
+export function whyNoPage(): string | undefined {
+  return existsSync(new URL("page.js", ASSETS)) ? undefined : needsBuild("a run page");
+}
+
 export function renderPage({ recording, experiment }: PageData): string {
+  const refusal = whyNoPage();
+  if (refusal !== undefined) throw new Error(refusal);
   const data = { recording: windowed(recording), experiment, worker: experiment && asset("worker.js") };
   // Users' text appears only in this inert block, and without "<" it cannot end the block.
   const json = JSON.stringify(data).replaceAll("<", "\\u003c");

@@ -1,5 +1,5 @@
 /**
- * `npx tsx bench/client/herd.ts`: what the client's random reconnect delay is good for. Many clients of three servers
+ * `node bench/client/herd.ts`: what the client's random reconnect delay is good for. Many clients of three servers
  * lose a follower, the leader, or the quorum for a second. For each policy it prints when the last client is back, how
  * many attempts failed, and the CPU time of a server that stayed up. Needs Linux.
  */

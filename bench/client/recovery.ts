@@ -1,5 +1,5 @@
 /**
- * `npx tsx bench/client/recovery.ts`: the time from a new connection until all calls with `retry` have succeeded, for
+ * `node bench/client/recovery.ts`: the time from a new connection until all calls with `retry` have succeeded, for
  * two numbers of calls. The calls were made during the outage, or were in flight when it began. The fastest round counts.
  */
 import { whole } from "../../cli/options/integer.ts";

@@ -91,7 +91,7 @@ async function measure(workload: string, all: ReadonlyMap<string, Side>): Promis
 function start(side: string, args: readonly string[]): Process {
   if (side === "curator") return new Process("java", ["-Xss256k", "-cp", classPath, "CuratorSide", ...args]);
   const checkout = side === "other" ? resolve(options.against!) : join(import.meta.dirname, "../..");
-  const imports = ["--import", "tsx", "--import", new URL("checkout.ts", import.meta.url).href];
+  const imports = ["--import", new URL("checkout.ts", import.meta.url).href];
   return new Process(process.execPath, [...imports, join(import.meta.dirname, "vivarium-side.ts"), ...args, checkout]);
 }
 

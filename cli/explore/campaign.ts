@@ -9,6 +9,7 @@ import type { Tally } from "../../sim/explore/tally.ts";
 import { abortedOutcome } from "../../sim/explore/explore-seed.ts";
 import { WorkerPool } from "../workers/pool.ts";
 import type { SeedTask } from "./worker.ts";
+import { programFile } from "../../real/program.ts";
 
 export interface Plan {
   /** All seeds, including those done before a resume. `count` is Infinity if the campaign has a time limit instead. */
@@ -49,7 +50,7 @@ export class Campaign {
     this.#onFailure = onFailure;
     this.#dispatched = tally.count;
     this.#choices = choices;
-    this.#pool = new WorkerPool(new URL("./worker.js", import.meta.url), {
+    this.#pool = new WorkerPool(programFile("cli/explore/worker"), {
       workers: plan.workers,
       hangSeconds: plan.hangSeconds,
     });

@@ -12,6 +12,7 @@ import { sentence } from "../../sim/base/text.ts";
 import { invariantOf } from "../../sim/base/invariants.ts";
 import { formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
+import { whyNoPage } from "../../viewer/html.ts";
 import { recordScenario, withCauses } from "../../viewer/record/scenario.ts";
 import { writePage } from "../options/page.ts";
 import { quoted } from "../options/usage.ts";
@@ -23,6 +24,7 @@ import { HANG_SECONDS } from "./options.ts";
 import { freeStem } from "../../net/system/output-file.ts";
 import { RUN_PAGE } from "../options/output-kinds.ts";
 import { escapeControls, printable } from "../../core/base/printable.ts";
+import { vivariumCommand } from "../../real/program.ts";
 
 const DEFAULT_DIRECTORY = "data/failures";
 
@@ -42,14 +44,14 @@ export function reportFailure(
   if (found === undefined) {
     const flags: string[] = formatChoices(choices).replace("the defaults", "").match(/\S+/g) ?? [];
     if (hangSeconds !== HANG_SECONDS) flags.push("--hang-seconds", String(hangSeconds));
-    const command = ["npx vivarium explore --from", seed, "--seeds 1", ...flags.map(quoted)].join(" ");
+    const command = [vivariumCommand(), "explore --from", seed, "--seeds 1", ...flags.map(quoted)].join(" ");
     print(`seed ${seed} did not finish: ${what}\n  ${command}\n`);
     return () => Promise.resolve();
   }
   const name = [...mutants, found.name].join("-");
   const save = (as: string, text: string): void => {
     try {
-      print(`  npx vivarium replay ${printable(quoted(saveScenario(out, as, text, print)))}`);
+      print(`  ${vivariumCommand()} replay ${printable(quoted(saveScenario(out, as, text, print)))}`);
     } catch (error) {
       print(`The scenario cannot be saved: ${(error as Error).message}`);
     }
@@ -77,7 +79,9 @@ export function reportFailure(
       if (!shrunk.done && shrunk.error === undefined) print('"vivarium shrink FILE" continues the search.');
       save(`${name}.shrunk`, writeFailure(scenario, mutants, timeline.report, VERSION));
     }
-    if (options.html) {
+    const refusal = whyNoPage();
+    if (options.html && refusal !== undefined) print(sentence(refusal));
+    else if (options.html) {
       const html = `${freeStem(path.join(out, name), { ".html": RUN_PAGE })}.html`;
       await writePage({ html, open }, () => recordScenario(scenario, mutants), print);
     }

@@ -3,6 +3,8 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
+import { needsBuild } from "../../core/base/manual.ts";
+import { IS_SOURCE } from "../../net/system/package-files.ts";
 
 export const MODULE_FILE: RegExp = /\.([cm]?[jt]s|tsx)$/;
 const OWN_FOLDER = path.join(import.meta.dirname, "../../");
@@ -10,7 +12,12 @@ let tsx: Promise<void> | undefined;
 
 /** The export `name`, or else the default export. */
 export async function importUserModule(file: string, name: string): Promise<unknown> {
-  let value = await load(pathToFileURL(path.resolve(file)).href);
+  let value = await load(pathToFileURL(path.resolve(file)).href).catch((error: unknown) => {
+    // The error's own message would only name a file in dist.
+    const isUnbuilt = IS_SOURCE && !existsSync(path.join(OWN_FOLDER, "dist"));
+    if (!isUnbuilt || !/^(ERR_)?MODULE_NOT_FOUND$/.test(String(Object(error).code))) throw error;
+    throw new Error(`${(error as Error).message}. ${needsBuild('An import of "vivarium"')}`, { cause: error });
+  });
   // CommonJS adds one level of `default`, and ESM compiled to CommonJS another.
   for (let depth = 0; depth < 2 && Object(value)[name] === undefined; depth++) {
     value = Object(value).default ?? (depth === 0 ? undefined : value);

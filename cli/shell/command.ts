@@ -2,7 +2,6 @@
  * `vivarium shell`: zkCli's commands, options and output (Java: ZooKeeperMain). With a command it runs that one and
  * ends; otherwise it reads lines, from a terminal with completion and a history, or from a pipe.
  */
-import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import type { Command } from "commander";
 import { ZooKeeperError } from "../../core/client/errors.ts";
@@ -18,6 +17,7 @@ import { writeLine } from "./terminal.ts";
 import { CommandError } from "./types.ts";
 import { readTime } from "../options/time.ts";
 import { escapeControls } from "../../core/base/printable.ts";
+import { VERSION } from "../../real/version.ts";
 
 interface ShellOptions {
   readonly server: string;
@@ -119,7 +119,7 @@ function settingsOf(options: ShellOptions, printEvent: ShellSettings["printEvent
     server,
     json,
     client: { sessionTimeout: timeout, connectTimeout: options.waitForConnection ? timeout : Infinity, readOnly },
-    version: `vivarium ${packageVersion()}`,
+    version: `vivarium ${VERSION}`,
     open: (hosts, client) =>
       open(hosts, {
         ...client,
@@ -140,15 +140,6 @@ async function confirm(question: string): Promise<boolean> {
   const answer = await lines[Symbol.asyncIterator]().next();
   lines.close();
   return answer.done !== true && answer.value.trim().toLowerCase() === "yes";
-}
-
-function packageVersion(): string {
-  try {
-    const text = readFileSync(new URL("../../../package.json", import.meta.url), "utf8");
-    return String((JSON.parse(text) as { version?: unknown }).version);
-  } catch {
-    return "unknown";
-  }
 }
 
 /** Runs the lines in order. The exit code is that of the last command that failed. */

@@ -36,6 +36,7 @@ import { keepCopy } from "../options/replaced.ts";
 import { SAVED_SCENARIO } from "../options/saved-scenario.ts";
 import { printable } from "../../core/base/printable.ts";
 import { escapeTimeline } from "../../sim/timeline/escape.ts";
+import { vivariumCommand } from "../../real/program.ts";
 
 export interface ShrinkCommandOptions {
   readonly servers?: Choices["servers"];
@@ -159,7 +160,7 @@ function saveAndPrint(
   print(`${timelineText}
 
 ${describeShrinking(before, shrunk)}
-  ${printable(file)}   npx vivarium replay ${printable(quoted(file))}
+  ${printable(file)}   ${vivariumCommand()} replay ${printable(quoted(file))}
   ${printable(test)}   npx vitest run ${printable(quoted(test))}`);
 }
 

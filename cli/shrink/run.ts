@@ -7,6 +7,7 @@ import { plural } from "../../sim/base/text.ts";
 import { UsageError } from "../options/usage.ts";
 import { WorkerPool } from "../workers/pool.ts";
 import type { Found, ShrinkTask } from "./worker.ts";
+import { programFile } from "../../real/program.ts";
 
 const EXIT_INTERRUPTED = 130;
 
@@ -22,7 +23,7 @@ export async function shrinkInWorker(
   hangSeconds: number,
   prepare?: () => void,
 ): Promise<Smallest | undefined> {
-  const pool = new WorkerPool<ShrinkTask, Smallest | undefined, Found>(new URL("./worker.js", import.meta.url), {
+  const pool = new WorkerPool<ShrinkTask, Smallest | undefined, Found>(programFile("cli/shrink/worker"), {
     workers: 1,
     hangSeconds: Math.max(hangSeconds, task.seconds),
   });

@@ -3,11 +3,12 @@
  * exported `work` for one task at a time.
  *
  * ```ts
- * const pool = new WorkerPool<number, Outcome>(new URL("./worker.js", import.meta.url), { workers: 2 });
+ * const pool = new WorkerPool<number, Outcome>(programFile("cli/explore/worker"), { workers: 2 });
  * const outcomes = await Promise.all(seeds.map((seed) => pool.run(seed))).finally(() => pool.close());
  * ```
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { InterruptedError, startProcess } from "./start-process.ts";
 import { startThread } from "./start-thread.ts";
 import type { PoolWorker, Reply, Work } from "./worker.ts";
@@ -39,9 +40,8 @@ export class WorkerPool<Task, Result, Progress = never> {
   #stopping = false;
   #closed = false;
 
-  /** `module` is the URL of the built .js file. If only its TypeScript source exists, tsx loads that. */
-  constructor(module: URL, options: PoolOptions) {
-    this.#module = module;
+  constructor(module: string | URL, options: PoolOptions) {
+    this.#module = typeof module === "string" ? pathToFileURL(module) : module;
     this.#options = options;
   }
 

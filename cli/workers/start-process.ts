@@ -3,8 +3,8 @@
  * fails, V8 aborts the whole process, whatever the thread's `resourceLimits` are.
  */
 import { fork } from "node:child_process";
-import { existsSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { programFile } from "../../real/program.ts";
 import { V8_FLAGS } from "./v8-flags.ts";
 import type { PoolWorker, Reply } from "./worker.ts";
 
@@ -23,12 +23,10 @@ export class InterruptedError extends Error {}
 
 /** The process runs the `work` of `module`, and reports a task that makes no progress in `hangSeconds` of CPU time. */
 export function startProcess(module: string, hangSeconds: number, onReply: (reply: Reply) => void): PoolWorker {
-  const built = new URL("./process-main.js", import.meta.url);
-  const isBuilt = existsSync(built);
   // The parent has the debugger's port.
   const flags = process.execArgv.filter((flag) => !flag.startsWith("--inspect"));
-  const child = fork(isBuilt ? built : new URL("./process-main.ts", import.meta.url), [module, String(hangSeconds)], {
-    execArgv: isBuilt ? [...V8_FLAGS, ...flags] : ["--import", import.meta.resolve("tsx")],
+  const child = fork(programFile("cli/workers/process-main"), [module, String(hangSeconds)], {
+    execArgv: [...V8_FLAGS, ...flags],
     serialization: "advanced",
     stdio: ["ignore", "inherit", "pipe", "ipc"],
   });

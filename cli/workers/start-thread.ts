@@ -1,6 +1,5 @@
-import { existsSync } from "node:fs";
-import type { WorkerOptions } from "node:worker_threads";
 import { Worker } from "node:worker_threads";
+import { programFile } from "../../real/program.ts";
 import type { PoolWorker, Reply } from "./worker.ts";
 
 /** Large enough for most simulated runs to end before their objects are promoted. */
@@ -9,7 +8,7 @@ const YOUNG_GENERATION_MB = 96;
 /** Starts a thread that runs the `work` of `module`. */
 export function startThread(module: string, onReply: (reply: Reply) => void): PoolWorker {
   const stopping = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-  const thread = threadOf(new URL("./thread-main.js", import.meta.url), {
+  const thread = new Worker(programFile("cli/workers/thread-main"), {
     workerData: { module, stopping },
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
   })
@@ -21,16 +20,4 @@ export function startThread(module: string, onReply: (reply: Reply) => void): Po
     stop: () => void Atomics.store(stopping, 0, 1),
     end: () => void thread.terminate(),
   };
-}
-
-/** Starts a built module, or its source through tsx. */
-function threadOf(main: URL, options: WorkerOptions): Worker {
-  if (existsSync(main)) return new Worker(main, options);
-  const tsx = JSON.stringify(import.meta.resolve("tsx/esm/api"));
-  const source = JSON.stringify(main.href.replace(/\.js$/, ".ts"));
-  return new Worker(`import(${tsx}).then((tsx) => (tsx.register(), import(${source})));`, {
-    ...options,
-    eval: true,
-    execArgv: [],
-  });
 }

@@ -105,3 +105,8 @@ export function anchorOf(heading: string): string {
     .replaceAll(/[^\w -]/g, "")
     .replaceAll(" ", "-");
 }
+
+/** For a clone that runs from its sources, and lacks a file that only the build writes. */
+export function needsBuild(subject: string): string {
+  return `${subject} needs the build; run "npm run build" in the clone of Vivarium`;
+}

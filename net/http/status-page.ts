@@ -1,10 +1,11 @@
 /** The status page and the read-only command that feeds it. Neither is in Apache, and neither has node names or data. */
 import { readFile } from "node:fs/promises";
+import { needsBuild } from "../../core/base/manual.ts";
 import { counterOf, epochOf, formatZxid } from "../../core/base/zxid.ts";
 import { monitorValues } from "../../core/server/monitoring/metrics.ts";
 import type { AdminSettings } from "../config/monitoring-keys.ts";
 import { monotonicNow } from "../host/host.ts";
-import { packageFile } from "../system/package-files.ts";
+import { IS_SOURCE, packageFile } from "../system/package-files.ts";
 import type { Call, Command, Fields } from "./command.ts";
 import { always } from "./command.ts";
 import { namesNode } from "./paths.ts";
@@ -16,7 +17,7 @@ const NO_PAGE =
 
 export async function statusPage(settings: AdminSettings): Promise<string> {
   const file = packageFile(PAGE);
-  if (file === undefined) return NO_PAGE;
+  if (file === undefined) return IS_SOURCE ? `${needsBuild("The status page")}.\n` : NO_PAGE;
   return (await readFile(file, "utf8"))
     .replace("STATUS_URL", () => encodeURI(`${settings.commandUrl}/status`))
     // A policy cannot name an IPv6 address. The page still links such a member.

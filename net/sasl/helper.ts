@@ -7,7 +7,7 @@ import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
 import { EMPTY_TOKEN, STEP_PENDING } from "../../core/protocol/sasl.ts";
 import { standardErrorQueue } from "../logging/log-output.ts";
-import { packageFile } from "../system/package-files.ts";
+import { IS_SOURCE, packageFile } from "../system/package-files.ts";
 import type { GssExchange, GssResult, GssRole } from "./gssapi-exchanges.ts";
 
 export interface HelperRequest {
@@ -73,7 +73,7 @@ class Helper {
   readonly #queues = new Map<string, Step[]>();
 
   constructor() {
-    const program = packageFile("dist/net/sasl/helper-main.js");
+    const program = packageFile(IS_SOURCE ? "net/sasl/helper-main.ts" : "dist/net/sasl/helper-main.js");
     if (program === undefined)
       throw new Error("a bundle does not contain it; install the packages vivarium-client and koffi beside the bundle");
     this.#child = fork(program, {

@@ -17,6 +17,9 @@ function ownFile(): string {
   return url === undefined ? __filename : fileURLToPath(url);
 }
 
+/** Whether Node runs the TypeScript of a clone, which need not be built. */
+export const IS_SOURCE: boolean = String(import.meta.url).endsWith("/package-files.ts");
+
 /** Loads a package that is installed beside this one, or beside the bundle. */
 export function requirePackage(name: string): unknown {
   return createRequire(ownFile())(name);

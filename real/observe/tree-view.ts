@@ -52,7 +52,7 @@ export class TreeView {
     const answered = this.#flag.buffer as SharedArrayBuffer;
     const workerData: ViewSetup = { addresses, auth, port: port2, answered };
     // It needs none of Node's options, and some, such as `--input-type`, would stop it from loading a file.
-    this.#worker = new Worker(programFile("observe/tree-reader.js"), {
+    this.#worker = new Worker(programFile("real/observe/tree-reader"), {
       workerData,
       transferList: [port2],
       execArgv: [],

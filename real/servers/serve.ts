@@ -15,6 +15,7 @@ import { asStartError } from "../../net/system/system-error.ts";
 import { HAS_TERMINAL, isEcho } from "./signals.ts";
 import { report, stopWithParent } from "./supervision.ts";
 import { escapeLine, formatComplaint } from "../../core/base/printable.ts";
+import { vivariumCommand } from "../program.ts";
 
 export interface ServeOptions {
   readonly logLevel: LogLevel;
@@ -128,7 +129,7 @@ function printBanner(config: ServeConfig, server: RunningServer, logger: Logger)
   const who = config.ensemble === undefined ? "A ZooKeeper" : `Server ${config.server.serverId} of an ensemble`;
   standardOutput().write(`
   ${who} is listening on ${address}; its data is in ${escapeLine(dataDir)}.
-  In another terminal:   npx vivarium shell -server ${address}
+  In another terminal:   ${vivariumCommand()} shell -server ${address}
   To stop it:            Ctrl-C
 
 `);

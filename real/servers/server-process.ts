@@ -6,6 +6,7 @@ import type { Report } from "./supervision.ts";
 import type { LocalServer } from "./layout.ts";
 import type { ProcessEnd } from "./member.ts";
 import { Member } from "./member.ts";
+import { IS_SOURCE } from "../../net/system/package-files.ts";
 import { programFile } from "../program.ts";
 import type { Message } from "./messages.ts";
 import { parseMessage } from "./messages.ts";
@@ -48,7 +49,7 @@ export class ServerProcess implements Launched {
     events: ProcessEvents,
     { bundled, flags, logLevel = "info", reported }: ProcessOptions = {},
   ) {
-    const program = programFile(`${bundled ? "../bundle" : "servers"}/server-main.js`);
+    const program = programFile(`${bundled && !IS_SOURCE ? "bundle" : "real/servers"}/server-main`);
     this.#member = new Member(server, [program, logLevel, ...(flags ? ["flags"] : [])], {
       started: () => {},
       reported: (_member, report) => reported?.(report),

@@ -62,7 +62,7 @@ const BUGS = {
 for (const [name, bugs] of Object.entries(BUGS)) fs.writeFileSync(path.join(scratch, name), JSON.stringify(bugs));
 
 const INTERPRETERS: Record<string, string[]> = {
-  ".ts": [process.execPath, "--import", "tsx"],
+  ".ts": [process.execPath],
   ".mjs": [process.execPath],
   ".sh": ["bash"],
 };

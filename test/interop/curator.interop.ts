@@ -35,7 +35,7 @@ fullTest(
   async () => {
     const only = sized(["--only", "tree-cache-changes"], []);
     const args = ["bench/recipes/main.ts", ...only, ..."--sizes 10 --sessions 2 --warm-up 0 --seconds 0".split(" ")];
-    const { code, output } = await run(process.execPath, ["--import", "tsx", ...args], { cwd: ROOT, timeout: 240_000 });
+    const { code, output } = await run(process.execPath, args, { cwd: ROOT, timeout: 240_000 });
     expect(code, output).toBe(0);
     expect(output).not.toContain("not finished");
     expect(output).toMatch(/^tree-cache-changes +vivarium +10 +\d+ /m);

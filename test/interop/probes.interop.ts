@@ -70,13 +70,9 @@ async function execute(order: Order): Promise<void> {
 }
 
 beforeAll(async () => {
-  const file = JSON.stringify(new URL("./support/probe-thread.ts", import.meta.url));
+  const file = new URL("./support/probe-thread.ts", import.meta.url);
   const workerData: ThreadData = { port: threadPort, posted, config: CONFIG };
-  thread = new Worker(`import("tsx/esm/api").then(({ tsImport }) => tsImport(${file}, ${file}))`, {
-    eval: true,
-    workerData,
-    transferList: [threadPort],
-  });
+  thread = new Worker(file, { workerData, transferList: [threadPort] });
   port.on("message", (order: Order) => void execute(order));
   await start({});
 });

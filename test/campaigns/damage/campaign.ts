@@ -10,7 +10,7 @@ export const campaign: Campaign<SeedRange> = {
   options: (command) => seedRange(command, 1000),
   async run({ from, seeds }, runner) {
     let [repairs, repairing] = [0, 0];
-    const worker = new URL("./worker.js", import.meta.url);
+    const worker = new URL("./worker.ts", import.meta.url);
     await runner.each(worker, range(from, seeds), (result: ReturnType<typeof work>, seed) => {
       repairs += result.repairs;
       if (result.repairs > 0) repairing++;

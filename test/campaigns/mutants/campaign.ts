@@ -18,7 +18,7 @@ export const campaign: Campaign<Omit<HuntTask, "mutant"> & { only: readonly stri
   async run({ only, tries, seconds, shrink }, runner) {
     const results: Hunted[] = [];
     const tasks = only.map((mutant) => ({ mutant, tries, seconds, shrink }));
-    await runner.each(new URL("./hunt.js", import.meta.url), tasks, (hunted: Hunted) => results.push(hunted));
+    await runner.each(new URL("./hunt.ts", import.meta.url), tasks, (hunted: Hunted) => results.push(hunted));
     /** Attempts that found nothing count as longer than any. */
     const median = (of: number[], digits: number): string =>
       of.sort((a, b) => a - b)[Math.floor((tries - 1) / 2)]?.toFixed(digits) ?? "not found";

@@ -23,7 +23,7 @@ export const campaign: Campaign<SeedRange & { only: string[] }> = {
   options: (command) => seedRange(command, 10).addOption(onlyOption(NAMES)),
   async run({ from, seeds, only }, runner) {
     const tasks = only.flatMap((name) => range(from, seeds).map((seed) => ({ name, seed })));
-    const worker = new URL("./worker.js", import.meta.url);
+    const worker = new URL("./worker.ts", import.meta.url);
     await runner.each(worker, tasks, (violation: ReturnType<typeof work>, task) => {
       if (violation === undefined) return;
       const file = `.vivarium/${task.name}-${task.seed}.json`;
