@@ -4,7 +4,7 @@ ARG BASE=node:26-bookworm-slim
 FROM $BASE AS build
 WORKDIR /src
 COPY . .
-RUN npm ci && npm prune --omit=dev --ignore-scripts
+RUN npm ci && node packaging/fingerprint.mjs && npm prune --omit=dev --ignore-scripts
 
 FROM $BASE
 # For health checks, such as `echo ruok | nc localhost 2181`.

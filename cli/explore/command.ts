@@ -17,6 +17,7 @@ import { list } from "../../sim/base/text.ts";
 import { Exploration } from "./run.ts";
 import { tuneForSimulations } from "../workers/v8-flags.ts";
 import { escapeLine, formatComplaint } from "../../core/base/printable.ts";
+import { fingerprint } from "../options/fingerprint.ts";
 
 export function register(command: Command): void {
   tuneForSimulations();
@@ -85,7 +86,7 @@ async function explore(options: ExploreOptions): Promise<number> {
     process.stderr.write(`vivarium: --set: ${note}\n`);
   const directory = options.out === undefined ? undefined : new CampaignDirectory(options.out);
   try {
-    const before = directory?.report ?? newReport(choices, seeds.first, seeds.every, directory !== undefined);
+    const before = directory?.report ?? newReport(choices, seeds.first, seeds.every, directory ? fingerprint() : "");
     if (directory?.report !== undefined) requireSameCampaign(options.out!, before, choices, seeds);
     return await new Exploration(options, seeds, before, directory).run();
   } finally {
@@ -106,6 +107,6 @@ function requireSameCampaign(out: string, report: CampaignReport, choices: Choic
     const shown = [0, 1, 2].map((index) => seeds!.first + index * seeds!.every);
     refuse(`another campaign, of seeds ${shown.join(", ")}, … with ${formatChoices(report.choices)}`);
   }
-  const change = changeSince(report);
+  const change = changeSince(report, fingerprint());
   if (change !== undefined) refuse(`a campaign of another version of the code: ${change}`);
 }

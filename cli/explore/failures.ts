@@ -16,7 +16,7 @@ import { whyNoPage } from "../../viewer/html.ts";
 import { recordScenario, withCauses } from "../../viewer/record/scenario.ts";
 import { writePage } from "../options/page.ts";
 import { quoted } from "../options/usage.ts";
-import { VERSION } from "../../real/version.ts";
+import { buildName } from "../options/fingerprint.ts";
 import { describeShrinking, shrinkInWorker } from "../shrink/run.ts";
 import { saveScenario } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
@@ -57,7 +57,7 @@ export function reportFailure(
     }
   };
   print(formatFailure(failure, found).join("\n"));
-  save(name, writeFailure(found, mutants, { violation, hash: Number.parseInt(hash, 16) }, VERSION));
+  save(name, writeFailure(found, mutants, { violation, hash: Number.parseInt(hash, 16) }, buildName));
   print("");
 
   return async (mayShrink) => {
@@ -77,7 +77,7 @@ export function reportFailure(
     if (shrunk !== undefined) {
       print(describeShrinking(found, shrunk));
       if (!shrunk.done && shrunk.error === undefined) print('"vivarium shrink FILE" continues the search.');
-      save(`${name}.shrunk`, writeFailure(scenario, mutants, timeline.report, VERSION));
+      save(`${name}.shrunk`, writeFailure(scenario, mutants, timeline.report, buildName));
     }
     const refusal = whyNoPage();
     if (options.html && refusal !== undefined) print(sentence(refusal));

@@ -16,7 +16,7 @@ import { readScenario } from "../../sim/scenario/file.ts";
 import { ScenarioError } from "../../sim/scenario/scenario.ts";
 import { repeatedKeys } from "../../sim/base/json.ts";
 import { plain } from "../../sim/base/schema.ts";
-import { VERSION } from "../../real/version.ts";
+import { buildName } from "./fingerprint.ts";
 import { readPage } from "../../viewer/html.ts";
 import { importUserModule, MODULE_FILE } from "./user-module.ts";
 import { isMutant, suggestMutants } from "./mutants.ts";
@@ -120,7 +120,7 @@ function fromPage(html: string): Source {
     at: Math.floor(shown.at / MICROS_PER_MILLI),
     ...(shown.subjects && { subjects: shown.subjects }),
   };
-  const file = writeFailure(scenario, mutants, { violation, hash: Number.parseInt(hash, 16) }, VERSION);
+  const file = writeFailure(scenario, mutants, { violation, hash: Number.parseInt(hash, 16) }, buildName);
   return readFailure(file);
 }
 

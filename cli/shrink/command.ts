@@ -26,7 +26,7 @@ import { withCauses } from "../../viewer/record/scenario.ts";
 import { orMutantHelp } from "../options/mutants.ts";
 import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
 import { quoted, UsageError } from "../options/usage.ts";
-import { VERSION } from "../../real/version.ts";
+import { buildName } from "../options/fingerprint.ts";
 import type { Smallest } from "./run.ts";
 import { describeShrinking, shrinkInWorker } from "./run.ts";
 import { duration } from "../options/time.ts";
@@ -144,7 +144,7 @@ function saveAndPrint(
   const file = `${stem}.json`;
   const test = `${stem}.test.ts`;
   const run = timelineOf(scenario, { mutants });
-  const written = writeFailure(scenario, mutants, run.report, VERSION);
+  const written = writeFailure(scenario, mutants, run.report, buildName);
   const timelineText = formatTimeline(escapeTimeline(withCauses(run, scenario, mutants)));
   const testText = writeTest(scenario, violation, { mutants: [...mutants], seeds });
   try {

@@ -2,7 +2,6 @@
 import * as v from "valibot";
 import type { MutantName, Mutants } from "../../core/mutants.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";
-import { fingerprint } from "./fingerprint.ts";
 import { labelOf } from "../base/invariants.ts";
 import { parseJson } from "../base/json.ts";
 import type { Report, Violation } from "../run/report.ts";
@@ -42,16 +41,17 @@ const FILE = v.object({
   ),
 });
 
+/** `buildName` can take seconds, and is called only for a violation. */
 export function writeFailure(
   scenario: Scenario,
   mutants: Mutants,
   { violation, hash }: Pick<Report, "violation" | "hash">,
-  version: string,
+  buildName: () => string,
 ): string {
   const written = writeScenario(scenario);
   if (violation === undefined) return withMutants(written, [...mutants]);
   const failure: RecordedFailure = {
-    build: `${version}+${fingerprint()}`,
+    build: buildName(),
     mutants: [...mutants],
     violation,
     hash: hash.toString(16),
@@ -115,7 +115,7 @@ export function compareWithRecord(
   scenario: Scenario,
   mutants: Mutants,
   { violation, hash }: Report,
-  version: string,
+  buildName: () => string,
 ): string[] {
   const { invariant, at } = recorded.violation;
   const instead = violation === undefined ? "" : ` ${labelOf(violation.invariant)} was violated instead.`;
@@ -126,7 +126,7 @@ export function compareWithRecord(
   if (hash.toString(16) === recorded.hash)
     return [outcome, `The run is identical to the recorded one (trace hash ${recorded.hash}).`];
   const bugs = (names: Iterable<string>): string => [...names].sort((a, b) => (a < b ? -1 : 1)).join(", ") || "none";
-  const build = `${version}+${fingerprint()}`;
+  const build = buildName();
   const reasons = [
     hashOf(scenario) !== recorded.scenarioHash && "the scenario or its seed was changed",
     bugs(mutants) !== bugs(recorded.mutants) &&

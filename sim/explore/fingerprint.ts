@@ -3,14 +3,7 @@ import type { Report } from "../run/report.ts";
 import { drawDense } from "./draw-dense.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import { drawSmall } from "./draw-small.ts";
-import { RECORDED_FINGERPRINT } from "./recorded-fingerprint.ts";
 import { SeedSearch } from "./search-seed.ts";
-
-let known = RECORDED_FINGERPRINT;
-
-export function fingerprint(): string {
-  return (known ??= computeFingerprint());
-}
 
 export function computeFingerprint(): string {
   return fingerprintRuns()

@@ -10,7 +10,6 @@ import { count, flag, millis, oneOf, text, whole } from "../base/schema.ts";
 import type { Coverage } from "../search/coverage.ts";
 import type { Choices } from "./choices.ts";
 import { exploreSeed } from "./explore-seed.ts";
-import { fingerprint } from "./fingerprint.ts";
 import type { Violation } from "../run/report.ts";
 import { SUBJECTS } from "./failure-file.ts";
 
@@ -141,11 +140,11 @@ export function readReport(json: string): CampaignReport {
   throw new ReportError(`is not a report of a campaign: ${v.getDotPath(issue) ?? "as a whole"}: ${issue.message}`);
 }
 
-/** Only a report that will be saved gets the build's fingerprint, which takes a second unless it is recorded. */
-export function newReport(choices: Choices, first: number, every: number, isSaved = true): CampaignReport {
+/** `build` is the fingerprint. It may be empty if the report will not be saved. */
+export function newReport(choices: Choices, first: number, every: number, build: string): CampaignReport {
   return {
     choices,
-    build: isSaved ? fingerprint() : "",
+    build,
     seeds: [{ first, every, count: 0 }],
     finished: false,
     hash: "0",
@@ -159,8 +158,8 @@ export function newReport(choices: Choices, first: number, every: number, isSave
 }
 
 /** Why this build cannot resume a campaign; undefined if it can. Every recorded failure must still occur. */
-export function changeSince({ build, choices, failures }: CampaignReport): string | undefined {
-  if (build !== fingerprint()) return "the same seeds now give different runs";
+export function changeSince({ build, choices, failures }: CampaignReport, fingerprint: string): string | undefined {
+  if (build !== fingerprint) return "the same seeds now give different runs";
   for (const { seed, hash, invariant } of failures) {
     const { violation, ...now } = exploreSeed(seed, choices);
     if (violation?.invariant !== invariant) return `seed ${seed} no longer violates ${invariant}`;

@@ -7,6 +7,7 @@ import type { MutantRow } from "../../core/mutants.ts";
 import { THEMES } from "../../scenarios/themes.ts";
 import { scenarioOf } from "../../sim/explore/explore-seed.ts";
 import { findFailingSeed, readFailure, writeFailure } from "../../sim/explore/failure-file.ts";
+import { computeFingerprint } from "../../sim/explore/fingerprint.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { runScenario } from "../../sim/replay/run-scenario.ts";
 import { departuresOf } from "../../sim/run/account-notes.ts";
@@ -18,6 +19,8 @@ import { windowed } from "../recording.ts";
 
 /** The package's version, from build.mjs. */
 declare const VERSION: string;
+let fingerprint: string | undefined;
+const buildName = (): string => `${VERSION}+${(fingerprint ??= computeFingerprint())}`;
 
 export interface Catalogue {
   readonly themes: readonly { title: string; entries: readonly (Experiment & { label: string })[] }[];
@@ -91,7 +94,10 @@ const api: Api = {
   },
   file(draft) {
     const [scenario, mutants] = parse(draft);
-    return { name: scenario.name, text: writeFailure(scenario, mutants, runScenario(scenario, { mutants }), VERSION) };
+    return {
+      name: scenario.name,
+      text: writeFailure(scenario, mutants, runScenario(scenario, { mutants }), buildName),
+    };
   },
 };
 

@@ -23,12 +23,13 @@ import { idle } from "../../../core/own-actor.ts";
 import { fullTest, sized } from "../../support/size.ts";
 import { fingerprintRuns } from "../../../sim/explore/fingerprint.ts";
 
+const BUILD = "f1";
 const SEEDS = sized(4, 12);
 const OUTCOMES = Array.from({ length: SEEDS }, (_, index) => exploreSeed(index + 1, {}));
 
 /** As one machine of `of` would report of the seeds 1 to {@link SEEDS}. */
 function shard(number: number, of: number, choices: Choices = {}): CampaignReport {
-  const tally = new Tally(newReport(choices, number, of));
+  const tally = new Tally(newReport(choices, number, of, BUILD));
   for (let seed = number; seed <= SEEDS; seed += of) tally.add(OUTCOMES[seed - 1]!);
   return tally.report(1, true);
 }
@@ -56,7 +57,7 @@ test("a seed gives the same runs under another hash key", () => {
 });
 
 test("resume: an interrupted campaign ends with the same report as an uninterrupted one", () => {
-  const first = new Tally(newReport({}, 1, 1));
+  const first = new Tally(newReport({}, 1, 1, BUILD));
   for (const outcome of OUTCOMES.slice(0, 3)) first.add(outcome);
   const second = new Tally(readReport(JSON.stringify(first.report(0.4, false))));
   for (const outcome of OUTCOMES.slice(3)) second.add(outcome);
@@ -65,7 +66,7 @@ test("resume: an interrupted campaign ends with the same report as an uninterrup
 
 test("the hash of a campaign's results changes if two seeds swap their runs", () => {
   const hashOf = (outcomes: readonly Outcome[]): string => {
-    const tally = new Tally(newReport({}, 1, 1));
+    const tally = new Tally(newReport({}, 1, 1, BUILD));
     for (const outcome of outcomes) tally.add(outcome);
     return tally.report(0, true).hash;
   };
@@ -94,7 +95,7 @@ test("a campaign's summary gives its fault coverage, and does not claim that unc
 
 test("a campaign counts the runs that were checked against the specification only in part, over all shards", () => {
   const shards = [1, 2].map((number) => {
-    const tally = new Tally(newReport({}, number, 2));
+    const tally = new Tally(newReport({}, number, 2, BUILD));
     const outcome = OUTCOMES[number - 1]!;
     const [first, ...rest] = outcome.runs.filter(({ uncheckedSteps }) => uncheckedSteps === undefined);
     tally.add({ ...outcome, runs: [{ ...first!, uncheckedSteps: ["the rest"] }, ...rest] });
@@ -198,7 +199,7 @@ test("a campaign that was stopped does not say that it passed, nor does a merge 
 });
 
 test("the summary lists a seed that did not finish apart from the violations", () => {
-  const tally = new Tally(newReport({}, 1, 1));
+  const tally = new Tally(newReport({}, 1, 1, BUILD));
   const verdict = (): string[] => formatCampaign(tally.report(1, false)).slice(2);
   tally.add(abortedOutcome(1, "it ran out of memory"));
   expect(verdict()).toEqual(["did not finish: seed 1"]);
@@ -208,7 +209,7 @@ test("the summary lists a seed that did not finish apart from the violations", (
 });
 
 test("failures that differ only in host numbers and zxids are grouped as one kind", () => {
-  const tally = new Tally(newReport({}, 1, 1));
+  const tally = new Tally(newReport({}, 1, 1, BUILD));
   const failing = (what: string): Outcome => ({ ...OUTCOMES[0]!, violation: { invariant: "C7", what, at: 5 } });
   expect(tally.add(failing("client1's create (xid 7) became 2:a1"))?.times).toBe(1);
   expect(tally.add({ ...failing("client3's create (xid 12) became 1:2"), seed: 2 })?.times).toBe(2);
@@ -232,10 +233,10 @@ test("a build's fingerprint includes a derived run beside those of the three gen
 
 test("resuming a campaign refuses a report whose recorded failure no longer occurs", () => {
   const report = shard(1, 1);
-  expect(changeSince(report)).toBeUndefined();
+  expect(changeSince(report, BUILD)).toBeUndefined();
   const failure = { seed: 2, invariant: "D1", what: "", at: 1, hash: "1", times: 1, also: [] };
-  expect(changeSince({ ...report, failures: [failure] })).toBe("seed 2 no longer violates D1");
-  expect(changeSince({ ...report, build: "1" })).toBe("the same seeds now give different runs");
+  expect(changeSince({ ...report, failures: [failure] }, BUILD)).toBe("seed 2 no longer violates D1");
+  expect(changeSince({ ...report, build: "1" }, BUILD)).toBe("the same seeds now give different runs");
 });
 
 test.each([
@@ -267,7 +268,7 @@ test("--set: the settings apply to every scenario, and the report records them",
   const clients = Array.from({ length: 40 }, (_, seed) => scenarioOf(seed, settings).clients).flat();
   const staleReads = clients.filter(({ steps }) => steps.some((step) => "path" in step && step.path === "/news"));
   expect(new Set(staleReads.map(({ sessionTimeout }) => sessionTimeout))).toEqual(new Set([10_000]));
-  const report = readReport(JSON.stringify(newReport(settings, 1, 1)));
+  const report = readReport(JSON.stringify(newReport(settings, 1, 1, BUILD)));
   expect(report.choices).toEqual(settings);
 });
 
