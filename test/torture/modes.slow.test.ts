@@ -19,7 +19,7 @@ describe.each(["apache", "vivarium"])("with the target %s", (target) => {
   });
 });
 
-// Version 1.1.3 has no recipes, so eleven modes apply. It fails these:
+// Version 1.2.1 has no recipes, so eleven modes apply. It fails these:
 // 12: it learns of an expiry only from a server, so not during a partition.
 // 18: a new session cannot be given the last zxid of an earlier one.
 // 22: it restores all watches in one request, and retries without delay when the server closes the connection.
