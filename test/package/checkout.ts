@@ -42,6 +42,12 @@ export function reuseBuild(copy: string): void {
   for (const file of records) utimesSync(path.join(dist, file), afterInstall, afterInstall);
 }
 
+/** Spares an installed copy the runs of the fingerprint, which .ci/run has just computed for the same code. */
+export function reuseFingerprint(copy: string): void {
+  const cache = "node_modules/.cache/vivarium/fingerprints";
+  cpSync(path.join(ROOT, cache), path.join(copy, cache), { recursive: true });
+}
+
 /** A project with nothing in it that has `tarball` installed. */
 export function projectWith(tarball: string): string {
   const place = temporaryDirectory("project (2)");

@@ -6,7 +6,17 @@ import { existsSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync 
 import path from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { copyOfRepository, must, npmStart, projectWith, reachable, reuseBuild, ROOT, run } from "./checkout.ts";
+import {
+  copyOfRepository,
+  must,
+  npmStart,
+  projectWith,
+  reachable,
+  reuseBuild,
+  reuseFingerprint,
+  ROOT,
+  run,
+} from "./checkout.ts";
 import type { Done } from "./checkout.ts";
 import { fullOnly, fullTest, sized } from "../support/size.ts";
 import { JEST_RUN, PAGE, printedFile, TYPED_TEST } from "../docs/jest-example.ts";
@@ -21,12 +31,20 @@ let checkout = "";
 let project = "";
 let installed: Done;
 let packed: Packed;
+let recordedByInstall: string | undefined;
+
+function recordedIn(root: string): string | undefined {
+  return /"(\w+)"/.exec(readFileSync(path.join(root, "dist/cli/options/recorded-fingerprint.js"), "utf8"))?.[1];
+}
 
 beforeAll(() => {
   checkout = copyOfRepository();
-  if (process.env["CI_STAGE"] && sized(true, false)) reuseBuild(checkout);
+  const reusesBuild = Boolean(process.env["CI_STAGE"]) && sized(true, false);
+  if (reusesBuild) reuseBuild(checkout);
   installed = must(run(checkout, "env", "NODE_ENV=production", "npm", "ci", "--prefer-offline"));
-  const listing = must(run(checkout, "npm", "pack", "--json", "--ignore-scripts")).stdout;
+  recordedByInstall = recordedIn(checkout);
+  if (reusesBuild) reuseFingerprint(checkout);
+  const listing = must(run(checkout, "npm", "pack", "--json", "--foreground-scripts=false")).stdout;
   const answer = JSON.parse(listing) as readonly Packed[] | Readonly<Record<string, Packed>>;
   // npm 12 names the packages.
   packed = Object.values(answer)[0] as Packed;
@@ -67,6 +85,8 @@ test("npm start runs an ensemble with its data in the printed directory, and npx
 test("npm start builds a missing command, and npx vivarium then works", { timeout: 400_000 }, () => {
   rmSync(path.join(checkout, sized("dist/cli", "dist")), { recursive: true });
   expect(must(run(checkout, "npm", "start", "--ignore-scripts", "--", "--help")).stdout).toContain("vivarium ensemble");
+  // The code may have changed since `npm pack` recorded its fingerprint.
+  expect(recordedIn(checkout)).toBeUndefined();
   expect(must(run(checkout, "npx", "vivarium", "--version")).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
 
@@ -120,6 +140,18 @@ test("the installed command writes a run's HTML page, with the simulator embedde
   must(run(project, "npx", "vivarium", "replay", "two-leaders", "--html", "run.html"));
   const page = readFileSync(path.join(project, "run.html"), "utf8");
   for (const part of ["leader, epoch 2", "Compress time", "ZOOKEEPER-4643"]) expect(page).toContain(part);
+});
+
+test("npm ci records no fingerprint, and the package has the clone's in its command and its page", () => {
+  expect(recordedByInstall).toBeUndefined();
+  const replay = "replay two-leaders --mutant commit-without-quorum --save failure.json".split(" ");
+  run(checkout, "node", "dist/cli/main.js", ...replay);
+  const [, fingerprint] = JSON.parse(readFileSync(path.join(checkout, "failure.json"), "utf8")).failure.build.split(
+    "+",
+  );
+  const installation = path.join(project, "node_modules/vivarium");
+  expect(recordedIn(installation)).toBe(fingerprint);
+  expect(readFileSync(path.join(installation, "dist/viewer/assets/worker.js"), "utf8")).toContain(`"${fingerprint}"`);
 });
 
 test("every entry point loads and has exports", () => {

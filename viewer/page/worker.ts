@@ -19,8 +19,10 @@ import { windowed } from "../recording.ts";
 
 /** The package's version, from build.mjs. */
 declare const VERSION: string;
-let fingerprint: string | undefined;
-const buildName = (): string => `${VERSION}+${(fingerprint ??= computeFingerprint())}`;
+
+/** packaging/fingerprint.mjs records it for a package. The page of a clone computes it for its first download. */
+const scope = globalThis as { fingerprint?: string };
+const buildName = (): string => `${VERSION}+${(scope.fingerprint ??= computeFingerprint())}`;
 
 export interface Catalogue {
   readonly themes: readonly { title: string; entries: readonly (Experiment & { label: string })[] }[];
