@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 /** The `vivarium` command. Each subcommand is a module that is loaded only when it runs, which keeps the start fast. */
+import "./own-imports.ts";
 import { Command } from "commander";
 import { addAliases } from "./options/aliases.ts";
 import { GROUPS } from "./subcommands.ts";

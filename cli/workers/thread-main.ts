@@ -1,4 +1,5 @@
 /** One thread of a worker pool. An error is left uncaught: it ends the thread, and the pool fails the task with it. */
+import "../own-imports.ts";
 import { on } from "node:events";
 import { parentPort, workerData } from "node:worker_threads";
 import type { Work } from "./worker.ts";
