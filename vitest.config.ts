@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { availableParallelism, tmpdir, totalmem } from "node:os";
 import path from "node:path";
+import { pathToFileURL } from "node:url";
 import { defineConfig, type Plugin } from "vitest/config";
 import { LongTests } from "./test/support/long-tests.ts";
 import { checkPaths, isolateEnvironment, WORKER_FLAGS, workersFor } from "./test/support/machine.ts";
@@ -18,19 +19,34 @@ if (ignored.length > 0)
 
 const WORKERS = workersFor(availableParallelism(), Math.min(totalmem(), process.constrainedMemory() || Infinity));
 /** Vite's ids have slashes. A folder above the checkout may be named dist too. */
-const IN_DIST = new RegExp(`${DIST.replaceAll(path.sep, "/").replace(/[^\w/]/g, ".")}/`, "i");
+const below = (folder: string, rest: string): RegExp =>
+  new RegExp(`${folder.replaceAll(path.sep, "/").replace(/[^\w/]/g, ".")}/${rest}`, "i");
+const PRODUCT = ["check", "cli", "core", "net", "real", "recipes", "scenarios", "sim", "testing", "torture"];
+
+const IS_BUILT = existsSync(DIST);
+/** With CI set, and in the npm scripts that build first, the tests get the build. `npx vitest` gets the sources. */
+const USES_BUILD = IS_BUILT && (Boolean(process.env["CI"]) || /^test(?!:coverage)\b/.test(SCRIPT));
+if (!IS_BUILT) console.warn('This clone is not built. A test of a built file fails until you run "npm run build".');
+
+/** It shortens the loading of the product in each worker. */
+const OWN_IMPORTS = path.join(ROOT, USES_BUILD ? "dist/cli/own-imports.js" : "cli/own-imports.ts");
+export const QUICK_LOADING = `--import=${pathToFileURL(OWN_IMPORTS).href}`;
 
 /**
- * With CI set, and in the npm scripts that build first, an import of the product gets the built module, and Node loads
- * it. Through vitest's module runner the simulator takes half as long again. `npx vitest` gets the sources.
+ * Node loads the product, built or not. Through vitest's module runner the simulator takes half as long again. The
+ * runner still loads the sources where it must know them: in watch mode, and for coverage.
  */
-export const builtModules: Plugin = {
-  name: "built-modules",
+export const productModules: Plugin = {
+  name: "product-modules",
   enforce: "pre",
-  apply: () => Boolean(process.env["CI"]) || /^test(?!:coverage)\b/.test(SCRIPT),
-  config: () => ({ test: { server: { deps: { external: [IN_DIST] } } } }),
+  config: () => {
+    const isPlainRun = process.argv.includes("run") && !process.argv.some((word) => word.startsWith("--coverage"));
+    // Beside the build, a source that Node loads would import a second copy of the product.
+    const sources = isPlainRun && !USES_BUILD ? [below(ROOT, `(${PRODUCT.join("|")}|viewer)/`)] : [];
+    return { test: { server: { deps: { external: [below(DIST, ""), ...sources] } } } };
+  },
   resolveId(source, importer) {
-    if (importer === undefined || !/^\..*\.ts$/.test(source)) return undefined;
+    if (!USES_BUILD || importer === undefined || !/^\..*\.ts$/.test(source)) return undefined;
     const file = path.relative(ROOT, path.resolve(path.dirname(importer), source));
     const built = path.join(DIST, file.replace(/ts$/, "js"));
     return !file.startsWith("test/") && existsSync(built) ? built : undefined;
@@ -58,7 +74,9 @@ export default defineConfig({
     hookTimeout: 120_000,
     // Not threads: while one thread starts a process, that process keeps open the ports that another thread has closed.
     pool: "forks",
-    execArgv: [...WORKER_FLAGS],
+    // For the processes that tests start: see test/support/project.ts.
+    env: { TESTS_USE_SOURCES: USES_BUILD ? "" : "1" },
+    execArgv: [...WORKER_FLAGS, QUICK_LOADING],
     reporters: [
       "default",
       ...(process.env["CI_STAGE"] === "test" ? [new LongTests()] : []),
@@ -67,13 +85,13 @@ export default defineConfig({
     // Vitest leaves one to itself, which is half of a machine with two. The projects would inherit this in place of the flag.
     ...(!process.argv.some((word) => /^--max-?workers\b/i.test(word)) && { maxWorkers: WORKERS }),
     coverage: {
-      include: ["{check,cli,core,net,real,recipes,scenarios,sim,testing,torture}/**/*.ts"],
+      include: [`{${PRODUCT.join()}}/**/*.ts`],
       reporter: ["text"],
     },
     projects: [
       {
         extends: true,
-        plugins: [builtModules],
+        plugins: [productModules],
         test: {
           name: "test",
           // Those that `vivarium shrink` writes are wherever it was told to.
@@ -86,10 +104,10 @@ export default defineConfig({
           setupFiles: [REGISTER, LEFT_RUNNING],
         },
       },
-      { extends: true, plugins: [builtModules], test: { name: "first", include: [FIRST] } },
+      { extends: true, plugins: [productModules], test: { name: "first", include: [FIRST] } },
       {
         extends: true,
-        plugins: [builtModules],
+        plugins: [productModules],
         test: { name: "slow", include: [SLOW], isolate: false, setupFiles: [REGISTER, LEFT_RUNNING] },
       },
     ],

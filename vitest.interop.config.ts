@@ -1,5 +1,5 @@
 import { defineConfig } from "vitest/config";
-import { builtModules } from "./vitest.config.ts";
+import { productModules, QUICK_LOADING } from "./vitest.config.ts";
 
 /** These run one at a time: `chaos` fills two cores by itself, and the others have ticks shorter than half a second. */
 const ALONE = ["test/interop/{chaos,chaos-partitioner,kerberos,probes,replay-real,testing}.interop.ts"];
@@ -10,10 +10,11 @@ const ENSEMBLES = [
 
 /** Real clients, real data and real crashes: `npm run test:interop`. Needs what `.ci/packages` installs. */
 export default defineConfig({
-  plugins: [builtModules],
+  plugins: [productModules],
   test: {
     testTimeout: 240_000,
     hookTimeout: 120_000,
+    execArgv: [QUICK_LOADING],
     projects: [
       // A file waits for its servers about half of the time.
       { extends: true, test: { name: "ensembles", include: ENSEMBLES, maxWorkers: 2 } },

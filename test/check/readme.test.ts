@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { findOrder, readHistory } from "../../check/index.ts";
 import { MODELS } from "../../check/models/table.ts";
 import { blocksOf } from "../docs/blocks.ts";
-import { ROOT } from "../support/project.ts";
+import { COMMAND, ROOT } from "../support/project.ts";
 
 const PAGE = readFileSync(new URL("../../docs/simulator/histories.md", import.meta.url), "utf8");
 const BLOCKS = blocksOf(PAGE);
@@ -29,8 +29,7 @@ test("the histories in docs/simulator/histories.md can be parsed and checked", (
 
 test("vivarium check accepts the documented reads, and rejects one that misses a write before its sync", () => {
   const { text } = BLOCKS.find((block) => block.text.includes('"model": "zookeeper"'))!;
-  const check = (input: string) =>
-    spawnSync(process.execPath, ["dist/cli/main.js", "check", "-"], { cwd: ROOT, input });
+  const check = (input: string) => spawnSync(process.execPath, [COMMAND, "check", "-"], { cwd: ROOT, input });
   expect(check(text).status).toBe(0);
   expect(check(text.replace('"called": 3', '"called": 8')).status).toBe(1);
 });

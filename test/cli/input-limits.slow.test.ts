@@ -6,14 +6,14 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, test } from "vitest";
-import { COMMAND } from "../support/project.ts";
+import { COMMAND, moduleUrl } from "../support/project.ts";
 
 const place = fs.mkdtempSync(path.join(tmpdir(), "vivarium-limits-"));
 afterAll(() => fs.rmSync(place, { recursive: true }));
 
 const MIB = 2 ** 20;
 const times = (length, make) => Array.from({ length }, (_, i) => make(i));
-const built = (module) => JSON.stringify(new URL(`../../dist/${module}.js`, import.meta.url).href);
+const specifierOf = (module) => JSON.stringify(moduleUrl(module));
 
 function node(args, input = "") {
   const { status, stdout, stderr } = spawnSync(process.execPath, ["--max-old-space-size=48", ...args], {
@@ -69,7 +69,7 @@ test.each([
   ["large objects", "(state, input) => Array(10_000).fill(input)"],
 ])("findOrder: a model whose states are %s is undecided, and its garbage does not affect the next check", (_, next) => {
   const program = `
-    import { findOrder } from ${built("check/index")};
+    import { findOrder } from ${specifierOf("check/index")};
     const model = { init: () => 0, step: (state, input, output) => (output ? undefined : (${next})(state, input)) };
     const operations = Array.from({ length: 14 }, (_, i) => ({ process: i, called: 0, returned: 1, input: i }));
     const last = { process: 0, called: 2, returned: 3, input: 0, output: true };
@@ -152,7 +152,7 @@ test.each([
   ["a schedule", "real/chaos/schedule", 'readSchedule("report.json", {})'],
 ])("%s of too many values is refused", (_, module, call) => {
   fs.writeFileSync(path.join(place, "report.json"), MANY);
-  const program = `try { (await import(${built(module)})).${call}; } catch (error) { console.log(error.message); }`;
+  const program = `try { (await import(${specifierOf(module)})).${call}; } catch (error) { console.log(error.message); }`;
   expect(script(program)).toEqual([0, expect.stringContaining(TOO_MANY)]);
 });
 
@@ -174,7 +174,7 @@ test.each(
   ].map(([name, input, reason]) => ({ name, input, reason })),
 )("a script's command of too many $name is refused", ({ input, reason }) => {
   const program = `
-    import { readScript } from ${built("cli/shell/script")};
+    import { readScript } from ${specifierOf("cli/shell/script")};
     try { for await (const { text } of readScript(process.stdin)) console.log(text); } catch (error) { console.log(error.message); }`;
   expect(script(program, `ls /\n${input}`)).toEqual([
     0,
@@ -183,7 +183,7 @@ test.each(
 });
 
 test("a line that is too long for an answer confirms nothing", () => {
-  const program = `console.log(await (await import(${built("cli/data/confirm")})).confirm("Sure?", {}));`;
+  const program = `console.log(await (await import(${specifierOf("cli/data/confirm")})).confirm("Sure?", {}));`;
   expect(script(program, `${" ".repeat(2 * MIB)}yes\n`)).toEqual([
     0,
     expect.stringMatching(/false\n.*more than 1 MiB/),

@@ -10,11 +10,11 @@ import { leaveBehind, metric } from "../interop/support/old-members.ts";
 import { fourLetterWord, Process, run } from "../interop/support/processes.ts";
 import { directoryForFile } from "../support/file-directory.ts";
 import { BUSY_NODE, oldData, writeOldData } from "../support/old-data.ts";
-import { COMMAND } from "../support/project.ts";
+import { BUILT_COMMAND } from "../support/project.ts";
 import { until } from "../support/until.ts";
 import { fullOnly } from "../support/size.ts";
 
-const PROGRAM = process.env["INTEROP_PROGRAM"] ?? COMMAND;
+const PROGRAM = process.env["INTEROP_PROGRAM"] ?? BUILT_COMMAND;
 const FEW = 60;
 const MANY = 10 * FEW;
 const root = directoryForFile("vivarium-many-files-");

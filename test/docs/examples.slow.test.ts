@@ -12,7 +12,7 @@ import * as readline from "node:readline";
 import { beforeAll, describe, expect, test } from "vitest";
 import { withoutProgress } from "../support/launch.ts";
 import { parseConfig } from "../../net/config/file.ts";
-import { COMMAND, projectFiles, ROOT } from "../support/project.ts";
+import { BUILT_COMMAND, projectFiles, ROOT } from "../support/project.ts";
 import type { Block } from "./blocks.ts";
 import { blocksOf, exchangesOf, writeFileOf } from "./blocks.ts";
 import { fullTest } from "../support/size.ts";
@@ -53,7 +53,7 @@ for (const page of PAGES) {
   describe(page, () => {
     beforeAll(async () => {
       place = realpathSync(mkdtempSync(path.join(tmpdir(), "vivarium-docs-")));
-      const start = `exec "${process.execPath}" "${COMMAND}" "$@"\n`;
+      const start = `exec "${process.execPath}" "${BUILT_COMMAND}" "$@"\n`;
       writeFileSync(path.join(place, "vivarium"), `#!/bin/sh\n${start}`, { mode: 0o755 });
       writeFileSync(path.join(place, "npx"), `#!/bin/sh\nshift\n${start}`, { mode: 0o755 });
       const needsServer = runnable.some(({ text }) => USES_SERVER.test(text));
@@ -197,7 +197,7 @@ function finished(child: ChildProcess): Promise<Finished> {
 
 /** Starts `vivarium serve` and resolves when it listens; its log says where. */
 async function serve(options: readonly string[]): Promise<{ server: ChildProcess; port: number }> {
-  const child = spawn(process.execPath, [COMMAND, "serve", ...options], {
+  const child = spawn(process.execPath, [BUILT_COMMAND, "serve", ...options], {
     cwd: place,
     stdio: ["ignore", "pipe", "pipe"],
   });

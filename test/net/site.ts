@@ -16,6 +16,7 @@ import type { ReadOptions } from "../../net/config/file.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { freePort } from "../../real/servers/free-port.ts";
+import { COMMAND } from "../support/project.ts";
 
 /** With slashes, since a backslash in zoo.cfg is an escape. */
 export const certificate = (name: string): string =>
@@ -159,12 +160,14 @@ QuorumServer { ${DIGEST} user_zk="hunter4"; };
 QuorumLearner { ${DIGEST} username="zk" password="hunter4"; };
 `;
 
-/** Runs the built `vivarium shell` on `script`. */
+/** Runs `vivarium shell` on `script`. */
 export function shell(server: string, script: string, env: Record<string, string> = {}): Promise<string> {
-  const main = path.join(import.meta.dirname, "../../dist/cli/main.js");
   return new Promise((resolve) => {
-    execFile(process.execPath, [main, "shell", "-server", server], { env: { ...process.env, ...env } }, (_, out, err) =>
-      resolve(out + err),
+    execFile(
+      process.execPath,
+      [COMMAND, "shell", "-server", server],
+      { env: { ...process.env, ...env } },
+      (_, out, err) => resolve(out + err),
     ).stdin!.end(script);
   });
 }

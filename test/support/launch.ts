@@ -1,4 +1,4 @@
-/** Runs Node or the built command to its end. */
+/** Runs Node or the command to its end. */
 import { spawnSync } from "node:child_process";
 import type { SpawnSyncOptions, SpawnSyncReturns } from "node:child_process";
 import { COMMAND } from "./project.ts";

@@ -3,4 +3,6 @@ import "../../testing/register.ts";
 import { WORKER_FLAGS } from "./machine.ts";
 
 // A server that a test starts would inherit these.
-process.execArgv = process.execArgv.filter((flag) => !WORKER_FLAGS.includes(flag));
+process.execArgv = process.execArgv.filter(
+  (flag) => !WORKER_FLAGS.includes(flag) && !flag.includes("/cli/own-imports."),
+);

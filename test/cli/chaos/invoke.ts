@@ -2,10 +2,9 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { pathToFileURL } from "node:url";
 import type { TestContext } from "vitest";
 import { Process } from "../../interop/support/processes.ts";
-import { COMMAND, ROOT } from "../../support/project.ts";
+import { COMMAND, moduleUrl } from "../../support/project.ts";
 import { until } from "../../support/until.ts";
 
 /** Starts a background process in a session of its own, and records every process id of the run. */
@@ -13,7 +12,7 @@ const PRELUDE = `
 import fs from "node:fs";
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect } from "${pathToFileURL(path.join(ROOT, "dist/net/connect.js")).href}";
+import { connect } from "${moduleUrl("net/connect")}";
 const { ZOOKEEPER_HOSTS, VIVARIUM_CONTROL, VIVARIUM_TOKEN, VIVARIUM_CLIENT: client } = process.env;
 const api = async (route, body) => (await fetch(VIVARIUM_CONTROL + route, {
   method: body ? "POST" : "GET", body: JSON.stringify(body), headers: { authorization: "Bearer " + VIVARIUM_TOKEN } })).json();

@@ -23,7 +23,7 @@ test.concurrent("chaos: by default a program fails that needs Vivarium's guarant
   const [{ replay, needsApache, directory }] = JSON.parse(found.read("out", "report.json")).failures;
   t.expect(needsApache.answer).toBe("probably");
 
-  const words = ["-c", replay.replace("npx vivarium", '"$0" "$1"'), process.execPath, COMMAND];
+  const words = ["-c", replay.replace(/npx vivarium|node \S*main\.ts/, '"$0" "$1"'), process.execPath, COMMAND];
   const replayed = () => run("/bin/sh", words, { cwd: found.file() });
   t.expect(await replayed()).toEqual({
     code: 1,

@@ -1,6 +1,7 @@
 /** In a process of its own, because the time zone would remain for later test files. */
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
+import { moduleUrl } from "../../support/project.ts";
 
 const CASES = [
   ["Asia/Shanghai", "Mon Mar 03 14:30:05 CST 2025", "2025-03-03T06:30:05.000Z"],
@@ -21,7 +22,7 @@ test("moments: an abbreviation means the machine's zone if that uses it, and is 
       process.env.TZ = zone;
       console.log(await parseTarget("--at", text, new Date("2026-06-01")).then(({ time }) => new Date(time).toJSON(), String));
     }`;
-  const built = new URL("../../../dist/cli/data/moment.js", import.meta.url).href;
-  const output = execFileSync(process.execPath, ["--input-type=module", "-e", script, built, JSON.stringify(CASES)]);
+  const moment = moduleUrl("cli/data/moment");
+  const output = execFileSync(process.execPath, ["--input-type=module", "-e", script, moment, JSON.stringify(CASES)]);
   expect(String(output).trim().split("\n")).toEqual(CASES.map(([, , expected]) => expected));
 });

@@ -5,7 +5,7 @@ import path from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { Process } from "../../interop/support/processes.ts";
 import { testWith } from "../../support/features.ts";
-import { COMMAND } from "../../support/project.ts";
+import { BUILT_COMMAND } from "../../support/project.ts";
 import { fullTest, sized } from "../../support/size.ts";
 import { until } from "../../support/until.ts";
 
@@ -17,7 +17,10 @@ const NODE = ["--max-old-space-size=128", "--import", new URL("./endless-seeds.m
 const QUICK = "--standalone --no-planner";
 
 function start(bug: string, args: string): Process {
-  return new Process(process.execPath, [...NODE, COMMAND, ...args.split(" ")], { cwd: root, env: { ENDLESS: bug } });
+  return new Process(process.execPath, [...NODE, BUILT_COMMAND, ...args.split(" ")], {
+    cwd: root,
+    env: { ENDLESS: bug },
+  });
 }
 async function run(bug: string, args: string) {
   const command = start(bug, args);

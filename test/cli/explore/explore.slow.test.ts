@@ -92,7 +92,7 @@ test("explore: a failure is printed, saved as a scenario, and reproduced by the 
   expect(found.out).toMatch(
     /^Planted bug commit-without-quorum .*its own log is durable\.\n\nseed \d+ violates Q1 \(.*\) at \d+ ms: server\d commits .*\n {2}A transaction is committed only when/,
   );
-  const [, command] = /^ {2}npx vivarium (replay .*)$/m.exec(found.out)!;
+  const [, command] = /^ {2}(?:npx vivarium|node \S*main\.ts) (replay .*)$/m.exec(found.out)!;
   expect(command).toMatch(/^replay found\/commit-without-quorum-seed-\d+\.json$/);
   const replayed = await start(...command!.split(" ")).ended;
   expect(replayed.code).toBe(1);

@@ -5,23 +5,21 @@ import { expect, onTestFinished, test } from "vitest";
 import { whyNotRewritable } from "../../../net/config/rewritable.ts";
 import { testWith } from "../../support/features.ts";
 import { Site, threeSites } from "../site.ts";
+import { moduleUrl } from "../../support/project.ts";
 
 /** Root may write anywhere, so this drops its rights once the code is loaded. */
 const SCRIPT = `
-const { diagnose } = await import(process.argv[1] + "doctor/doctor.js");
-const { readConfigFile } = await import(process.argv[1] + "config/file.js");
+const { diagnose } = await import("${moduleUrl("net/doctor/doctor")}");
+const { readConfigFile } = await import("${moduleUrl("net/config/file")}");
 if (process.getuid() === 0) process.setuid(65534);
-const { findings } = await diagnose(process.argv[2], {});
+const { findings } = await diagnose(process.argv[1], {});
 const strict = findings.filter(({ severity }) => severity === "strict").map(({ message }) => message);
-console.log(JSON.stringify([strict, readConfigFile(process.argv[2]).warnings]));`;
+console.log(JSON.stringify([strict, readConfigFile(process.argv[1]).warnings]));`;
 
 testWith("file modes")("doctor and the start name a directory that reconfig cannot write", async () => {
   const site = (await threeSites())[0]!;
-  const built = new URL("../../../dist/net/", import.meta.url).href;
   const check = (): unknown =>
-    JSON.parse(
-      execFileSync(process.execPath, ["--input-type=module", "-e", SCRIPT, built, site.file], { encoding: "utf8" }),
-    );
+    JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", SCRIPT, site.file], { encoding: "utf8" }));
   // Whatever the umask is, the other user can read the files.
   for (const name of ["zoo.cfg", "data", "data/myid"]) fs.chmodSync(site.path(name), 0o755);
   fs.chmodSync(site.root, 0o555);

@@ -5,7 +5,7 @@ import { hasForeignLink } from "../../../net/container/user.ts";
 import { modeOf } from "../../../real/servers/four-letter-word.ts";
 import { fourLetterWord, freePort, Process, run } from "../../interop/support/processes.ts";
 import { testWith } from "../../support/features.ts";
-import { COMMAND, ROOT } from "../../support/project.ts";
+import { COMMAND, moduleUrl, ROOT } from "../../support/project.ts";
 import { eventually, Site } from "../site.ts";
 import { fullTest } from "../../support/size.ts";
 
@@ -104,7 +104,7 @@ test("a data directory of root's is refused with the remedy", async () => {
   const script = `const { prepareServer } = await import(process.argv[1]);
     if (process.getuid() === 0) process.setuid(1000);
     prepareServer("/usr/conf/zoo.cfg", { ZOO_CONF_DIR: "/usr/conf", ZOO_DATA_DIR: "/usr/data" });`;
-  const module = `${ROOT}/dist/net/container/start.js`;
+  const module = moduleUrl("net/container/start");
   const { output } = await run(process.execPath, ["--input-type=module", "-e", script, module]);
   expect(output).toMatch(
     /its owner is user 0, .* first check that the right volume is mounted; .*chown -R the volume to [1-9][^]*exitCode: 3/,

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import os from "node:os";
 import { expect, test } from "vitest";
 import { memoryGauge } from "../../../net/system/memory.ts";
+import { moduleUrl } from "../../support/project.ts";
 
 const LIMIT = 2 ** 28;
 const gaugeWith = (groups: string, files: Record<string, string | number>) =>
@@ -32,7 +33,7 @@ test.each([
 ])("a small heap passes the warning's threshold before V8 aborts (%s %j)", (NODE_OPTIONS, flags) => {
   // A server's requests cause minor collections. Without any, the young generation alone can outgrow so small a limit.
   const program = `
-    import { heapUse } from "${new URL("../../../dist/net/system/memory.js", import.meta.url).href}";
+    import { heapUse } from "${moduleUrl("net/system/memory")}";
     const kept = [];
     while (heapUse().used <= 0.6 * heapUse().limit) {
       kept.push(new Array(10_000).fill(0));

@@ -2,8 +2,9 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { expect, test } from "vitest";
+import { moduleUrl } from "../../support/project.ts";
 
-const MODULE = new URL("../../../dist/real/servers/free-port.js", import.meta.url).href;
+const MODULE = moduleUrl("real/servers/free-port");
 const ASKS = `import(${JSON.stringify(MODULE)}).then(async ({ freePort }) => {
   const ports = [];
   for (let i = 0; i < 50; i++) ports.push(await freePort());

@@ -3,14 +3,15 @@ import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { TreeModel } from "../../../sim/model/tree-model.ts";
+import { moduleUrl } from "../../support/project.ts";
 
 test("a session with 2,000 ephemeral nodes, beyond jute.maxbuffer, passes in a heap of 200 MB", () => {
   const script = `const { runScenario, scenario } = await import(process.argv[1]);
     const create = (_, i) => ({ at: 300, op: "create", path: "/" + "e".repeat(150) + i, mode: "ephemeral" });
     const steps = [...Array.from({ length: 2000 }, create), { at: 2500, op: "closeSession", expect: "OK" }];
     console.log(runScenario(scenario({ config: { juteMaxBuffer: 8192 }, clients: [{ steps }] })).violation?.what ?? "passed");`;
-  const built = new URL("../../../dist/sim/index.js", import.meta.url).href;
-  const flags = ["--max-old-space-size=200", "--input-type=module", "-e", script, built];
+  const simulator = moduleUrl("sim/index");
+  const flags = ["--max-old-space-size=200", "--input-type=module", "-e", script, simulator];
   const { stdout, stderr } = spawnSync(process.execPath, flags, { encoding: "utf8" });
   expect(stdout, stderr).toBe("passed\n");
 });
