@@ -2,11 +2,12 @@
 import fs from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import type { SessionId } from "../../../core/base/ids.ts";
+import { ASK_WHY } from "../../../core/protocol/words.ts";
 import { publicPassword } from "../../../core/session/password.ts";
 import { COMMAND } from "../../support/project.ts";
 import { until } from "../../support/until.ts";
 import type { Ensemble, Member } from "./ensemble.ts";
-import { run } from "./processes.ts";
+import { fourLetterWord, run } from "./processes.ts";
 import { RawClient } from "./raw-client.ts";
 
 const PUBLIC_PASSWORDS = "secretSessionPasswords=false\n";
@@ -14,14 +15,24 @@ const MAY_DOWNGRADE = /a downgrade or a return to Apache ZooKeeper is safe/;
 
 /** A change of the passwords takes a session timeout. */
 const TIMEOUT = 120_000;
-/** Each `status` is a process, which would otherwise keep a core busy. */
-const STATUS_PAUSE_MS = 500;
+/** Each `status` is a process. So it is repeated when the server's answer has changed, or else after this many looks. */
+const LOOKS_MAX = 15;
+const LOOK_PAUSE_MS = 200;
+
+/** The lines of the server's answer that `status` prints. */
+async function stateOf({ clientPort }: Member): Promise<string | undefined> {
+  const answer = await fourLetterWord(clientPort, `srvr${ASK_WHY}`, 1000);
+  return answer?.match(/^(Mode|Warning|Note): .*$/gm)?.join();
+}
 
 /** Repeats `vivarium status` until the member serves and the output is the wanted one. Returns that output. */
 export async function awaitStatus(member: Member, wanted: RegExp | ((output: string) => boolean)): Promise<string> {
   let last = "";
+  let known: string | undefined;
   const ask = async (): Promise<string | false> => {
-    if (last !== "") await pause(STATUS_PAUSE_MS);
+    const before = known;
+    for (let looks = 0; looks < LOOKS_MAX && (known = await stateOf(member)) === before; looks++)
+      await pause(LOOK_PAUSE_MS);
     const { code, output } = await run(process.execPath, [COMMAND, "status", member.configFile]);
     last = output;
     return code === 0 && (wanted instanceof RegExp ? wanted.test(output) : wanted(output)) && output;
