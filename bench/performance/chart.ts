@@ -1,5 +1,5 @@
 /** The chart of the 99th percentile against the offered load. */
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import type { Figures, Side } from "./figures.ts";
 import { SIDES } from "./figures.ts";
 
@@ -7,8 +7,11 @@ import { SIDES } from "./figures.ts";
 export const RATES: readonly number[] = [2000, 5000, 10_000, 20_000, 40_000, 80_000, 160_000];
 /** Below this share of the offered load, a queue grows, and the latency only tells how long the round was. */
 const KEEPS_UP = 0.97;
-/** They are no dependencies, because every user of a clone would install them. */
-const PACKAGES = ["vega@6.2.0", "vega-lite@6.4.1"];
+/**
+ * They are no dependencies, because every user of a clone would install them. Vega consists of many packages, and npm
+ * takes the newest of each, which do not work with an exact earlier release of `vega`.
+ */
+const PACKAGES = ["vega@6", "vega-lite@6"];
 /** The background is transparent. These colors can be read on white and on black. */
 const TEXT = "#747d89";
 const LINES = ["#2f81f7", "#d1691a", "#8b949e"];
@@ -45,17 +48,26 @@ export function pointsOf(figures: Figures): Point[] {
   );
 }
 
-/** As SVG. */
-export function drawChart(points: readonly Point[]): string {
+/** As SVG. `machine` is what the servers and the load shared. Throws unless the image has every point. */
+export function drawChart(points: readonly Point[], machine: string): string {
   const command = ["exec", "--yes", ...PACKAGES.map((name) => `--package=${name}`), "--", "vl2svg"];
-  return execFileSync("npm", command, {
-    input: JSON.stringify(specificationOf(points)),
-    encoding: "utf8",
-    stdio: "pipe",
-  });
+  const input = JSON.stringify(specificationOf(points, machine));
+  const { stdout, stderr, error } = spawnSync("npm", command, { input, encoding: "utf8" });
+  if (error !== undefined) throw error;
+  // After an error in Vega, vl2svg still prints an image and exits with 0.
+  const drawn = sidesOfPoints(stdout).length;
+  if (drawn === 0 || drawn !== points.length)
+    throw new Error(`vl2svg drew ${drawn} of ${points.length} points.\n${stderr}`);
+  return stdout;
 }
 
-function specificationOf(points: readonly Point[]): object {
+/** The side of each point in a chart, from its label for screen readers. */
+export function sidesOfPoints(svg: string): (Side | undefined)[] {
+  const points = svg.match(/<path [^>]*aria-roledescription="point"[^>]*>/g) ?? [];
+  return points.map((point) => SIDES.find((side) => point.includes(side)));
+}
+
+function specificationOf(points: readonly Point[], machine: string): object {
   const ticks = [0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000];
   const latency = {
     type: "quantitative",
@@ -71,7 +83,7 @@ function specificationOf(points: readonly Point[]): object {
     title: {
       text: "Latency with 10 % writes (lower is better)",
       subtitle: [
-        "Three servers and the load share one machine.",
+        `Three servers and the load share ${machine}.`,
         "Each line ends at the highest load that was sustained.",
       ],
     },
@@ -100,7 +112,7 @@ function specificationOf(points: readonly Point[]): object {
       view: { stroke: null },
       title: { color: TEXT, subtitleColor: TEXT, fontSize: 15, anchor: "start", offset: 12 },
       axis: { ...text, gridColor: TEXT, gridOpacity: 0.2, domainColor: TEXT, tickColor: TEXT },
-      legend: { ...text, orient: "top-left", symbolOpacity: 1 },
+      legend: { ...text, orient: "bottom-right", symbolOpacity: 1 },
     },
   };
 }

@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { Option } from "commander";
 import { script } from "../../test/support/script.ts";
 import { drawChart, pointsOf, RATES, workloadAt } from "./chart.ts";
 import type { Side } from "./figures.ts";
@@ -29,25 +30,34 @@ const RUNS = {
 } as const satisfies Record<string, readonly Side[]>;
 type Run = keyof typeof RUNS;
 const BEFORE_CHART = "X5";
+/** The highest load comes first, because it warms the servers up soonest. */
+const LOADS = RATES.toReversed().map(workloadAt);
 
 const command = script("bench:performance", `measures against Apache for about an hour, and writes ${PAGE}`)
   .option("--saved", `measure nothing, and use the last run's figures in ${SAVED}`)
+  .addOption(new Option("--chart", "measure and draw only the chart, in about ten minutes").conflicts("saved"))
   .parse();
 process.chdir(path.join(import.meta.dirname, "../.."));
 
-if (command.opts<{ saved?: true }>().saved === undefined) measureAll();
-else if (!existsSync(MACHINE)) command.error(`error: ${SAVED} has no complete run`);
-writePage();
+const { saved, chart } = command.opts<{ saved?: true; chart?: true }>();
+if (saved && !existsSync(MACHINE)) command.error(`error: ${SAVED} has no complete run`);
+if (!saved) prepare();
+if (chart) measure("plain", ["-w", LOADS.join()]);
+else if (!saved) measureAll();
+writeFileSync(CHART, drawChart(pointsOf(figuresOf("plain")), describeCores()));
+console.log(`Wrote ${CHART}.`);
+if (!chart) writePage();
 
-function measureAll(): void {
-  // Fails now, and not after the measurement, if the plotting library cannot be installed.
-  drawChart([]);
+function prepare(): void {
+  // Fails now, and not after the measurement, if the plotting library cannot be installed or draws nothing.
+  drawChart([{ side: "Vivarium", rate: 2000, median: 2, least: 1, most: 3 }], describeCores());
   rmSync(SAVED, { recursive: true, force: true });
   mkdirSync(SAVED, { recursive: true });
+}
+
+function measureAll(): void {
   const workloads = Object.keys(WORKLOADS);
-  // The highest load comes first, because it warms the servers up soonest.
-  const loads = RATES.toReversed().map(workloadAt);
-  measure("plain", ["-w", workloads.toSpliced(workloads.indexOf(BEFORE_CHART) + 1, 0, ...loads).join()]);
+  measure("plain", ["-w", workloads.toSpliced(workloads.indexOf(BEFORE_CHART) + 1, 0, ...LOADS).join()]);
   measure("tls", ["-w", workloads.join(), "-t"]);
   writeFileSync(MACHINE, describeMachine());
 }
@@ -76,12 +86,18 @@ function describeMachine(): string {
   ].join("\n");
 }
 
+function describeCores(): string {
+  return `${os.availableParallelism()} cores (${os.cpus()[0]?.model})`;
+}
+
+function figuresOf(run: Run): Figures {
+  return new Figures(readFileSync(`${SAVED}/${run}.tsv`, "utf8"), RUNS[run]);
+}
+
 function writePage(): void {
-  const figuresOf = (run: Run): Figures => new Figures(readFileSync(`${SAVED}/${run}.tsv`, "utf8"), RUNS[run]);
-  const plain = figuresOf("plain");
   const sections = {
     machine: readFileSync(MACHINE, "utf8"),
-    plain: formatTable(plain),
+    plain: formatTable(figuresOf("plain")),
     tls: formatTable(figuresOf("tls")),
   };
   let page = readFileSync(PAGE, "utf8");
@@ -91,8 +107,7 @@ function writePage(): void {
       throw new Error(`${PAGE} lacks the comment "measured: ${name}". Add it, and pass --saved.`);
     page = page.replace(section, () => `\n\n${text}\n\n`);
   }
-  writeFileSync(CHART, drawChart(pointsOf(plain)));
   writeFileSync(PAGE, page);
   execFileSync("npx", ["oxfmt", PAGE]);
-  console.log(`Wrote ${PAGE} and ${CHART}. Check that the README's claims still hold.`);
+  console.log(`Wrote ${PAGE}. Check that the README's claims still hold.`);
 }
