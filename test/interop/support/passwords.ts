@@ -52,7 +52,7 @@ export async function awaitSecretPasswords(members: readonly Member[]): Promise<
   for (const member of members) await awaitStatus(member, (output) => !output.includes("passwords"));
 }
 
-/** Steps 1 and 2 of "Go back to Apache" in migration.md. Returns the step that removes the setting again. */
+/** Steps 1 and 2 of "Go back to Apache" in migration.md. Returns step 7, which removes the setting again. */
 export async function prepareDowngrade(ensemble: Ensemble, member: Member): Promise<() => void> {
   fs.appendFileSync(member.configFile, PUBLIC_PASSWORDS);
   await ensemble.restart(member, "vivarium");
