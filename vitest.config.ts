@@ -26,7 +26,11 @@ const PRODUCT = ["check", "cli", "core", "net", "real", "recipes", "scenarios", 
 const IS_BUILT = existsSync(DIST);
 /** With CI set, and in the npm scripts that build first, the tests get the build. `npx vitest` gets the sources. */
 const USES_BUILD = IS_BUILT && (Boolean(process.env["CI"]) || /^test(?!:coverage)\b/.test(SCRIPT));
-if (!IS_BUILT) console.warn('This clone is not built. A test of a built file fails until you run "npm run build".');
+// Each project loads this file again.
+if (!IS_BUILT && !process.env["TESTS_LACK_BUILD"]) {
+  process.env["TESTS_LACK_BUILD"] = "1";
+  console.warn('This clone is not built. A test of a built file fails until you run "npm run build".');
+}
 
 /** It shortens the loading of the product in each worker. */
 const OWN_IMPORTS = path.join(ROOT, USES_BUILD ? "dist/cli/own-imports.js" : "cli/own-imports.ts");

@@ -1,7 +1,7 @@
 /**
- * Resolves the imports between this package's modules without the file system. For each of those thousands, Node would
- * look up the file, its real path and its package, which takes a third of a command's start. It applies to what the
- * importing thread loads later.
+ * Resolves the imports between this package's modules with one look at each file. For each of those thousands
+ * of imports, Node would look up the file, its real path and its package. It applies to what the importing thread loads
+ * later.
  */
 import { existsSync } from "node:fs";
 import { enableCompileCache, registerHooks } from "node:module";
@@ -12,6 +12,7 @@ const ROOT = new URL("..", import.meta.url).href;
 const OWN_FOLDER = /^(check|cli|core|net|real|recipes|scenarios|sim|testing|torture|viewer)\//;
 const EXTENSION = path.extname(import.meta.filename);
 const FORMAT = EXTENSION === ".ts" ? "module-typescript" : "module";
+const found = new Map<string, boolean>();
 
 registerHooks({
   resolve(specifier, context, nextResolve) {
@@ -22,7 +23,10 @@ registerHooks({
       parentURL.startsWith(ROOT) &&
       OWN_FOLDER.test(parentURL.slice(ROOT.length));
     if (!isOwn) return nextResolve(specifier, context);
-    return { url: new URL(specifier, parentURL).href, format: FORMAT, shortCircuit: true };
+    const url = new URL(specifier, parentURL).href;
+    // Node's own error names the file that has the wrong import.
+    if (!found.getOrInsertComputed(url, () => existsSync(new URL(url)))) return nextResolve(specifier, context);
+    return { url, format: FORMAT, shortCircuit: true };
   },
 });
 

@@ -25,10 +25,10 @@ export function buildName(): string {
   return `${VERSION}+${fingerprint()}`;
 }
 
-/** Undefined outside a clone. */
 function cacheFile(): string | undefined {
-  const lock = packageFile("package-lock.json");
-  if (lock === undefined) return undefined;
+  // A package that was packed with --ignore-scripts has neither a record nor a lock file.
+  const versions = packageFile("package-lock.json") ?? packageFile("package.json");
+  if (versions === undefined) return undefined;
   const extension = path.extname(import.meta.filename);
   const modules = SIMULATED_FOLDERS.map((folder) => path.join(import.meta.dirname, "../..", folder))
     .flatMap((folder) => readdirSync(folder, { recursive: true, withFileTypes: true }))
@@ -36,8 +36,8 @@ function cacheFile(): string | undefined {
     .map((entry) => path.join(entry.parentPath, entry.name))
     .toSorted((a, b) => (a < b ? -1 : 1));
   const hash = createHash("sha256");
-  for (const file of [lock, ...modules]) hash.update(readFileSync(file));
-  return path.join(path.dirname(lock), "node_modules/.cache/vivarium/fingerprints", hash.digest("hex"));
+  for (const file of [versions, ...modules]) hash.update(readFileSync(file));
+  return path.join(path.dirname(versions), "node_modules/.cache/vivarium/fingerprints", hash.digest("hex"));
 }
 
 function readCached(): string | undefined {
@@ -54,7 +54,7 @@ function computeAndCache(): string {
     mkdirSync(path.dirname(CACHE_FILE), { recursive: true });
     writeFileSync(CACHE_FILE, `${computed}\n`);
   } catch {
-    // In a clone that is read-only, each command computes it again.
+    // If the folder is read-only, each command computes it again.
   }
   return computed;
 }

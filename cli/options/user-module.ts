@@ -13,10 +13,10 @@ let tsx: Promise<void> | undefined;
 /** The export `name`, or else the default export. */
 export async function importUserModule(file: string, name: string): Promise<unknown> {
   let value = await load(pathToFileURL(path.resolve(file)).href).catch((error: unknown) => {
-    // The error's own message would only name a file in dist.
-    const isUnbuilt = IS_SOURCE && !existsSync(path.join(OWN_FOLDER, "dist"));
-    if (!isUnbuilt || !/^(ERR_)?MODULE_NOT_FOUND$/.test(String(Object(error).code))) throw error;
-    throw new Error(`${(error as Error).message}. ${needsBuild('An import of "vivarium"')}`, { cause: error });
+    const { code, message = "" } = Object(error) as Partial<NodeJS.ErrnoException>;
+    const lacksBuiltFile =
+      String(code).endsWith("MODULE_NOT_FOUND") && message.includes(`'${path.join(OWN_FOLDER, "dist/")}`);
+    throw IS_SOURCE && lacksBuiltFile ? new Error(needsBuild('an import of "vivarium"'), { cause: error }) : error;
   });
   // CommonJS adds one level of `default`, and ESM compiled to CommonJS another.
   for (let depth = 0; depth < 2 && Object(value)[name] === undefined; depth++) {

@@ -84,6 +84,16 @@ test.each(["replay two-leaders --html run.html", "check history.json --open", "c
   },
 );
 
+test("a wrong import is reported with its importer, and is not blamed on the build", () => {
+  fs.writeFileSync(at("sim/wrong.mjs"), 'import "./missing.ts";');
+  const { stderr } = node("--import ./cli/own-imports.ts sim/wrong.mjs");
+  expect(stderr).toMatch(/Cannot find module .*missing\.ts.* imported from .*wrong\.mjs/);
+  fs.writeFileSync(at("typo.mjs"), 'import "no-such-package";');
+  const replayed = node("cli/main.ts replay typo.mjs");
+  expect(replayed.stderr).toContain("no-such-package");
+  expect(replayed.stderr).not.toContain(NEEDS_BUILD);
+});
+
 test("tests of the sources pass, also those that start a process", () => {
   const files = "test/core/zab/committed-log.test.ts test/net/system/memory.test.ts";
   const { status, stdout, stderr } = node(`node_modules/vitest/vitest.mjs run ${files}`, { NO_COLOR: "1" });
