@@ -220,7 +220,7 @@ export interface Facts {
   droppedClient?(session: string, reason: string): void;
   /** A leader closes a learner's connection. `reason` is for people. */
   droppedLearner?(learner: number, reason: string): void;
-  /** The server has reached a rare branch. `detail` is the session of an expiry, and otherwise for people. */
+  /** The server has reached a rare branch. `detail` is the session of an expiry, the learner of a held ping, and otherwise for people. */
   mark?(mark: ServerMark, detail?: string): void;
   /** The server has refused a file or a message, or a write has failed, and it goes on without. */
   refused?(what: Refusal, detail: string, zxid?: number): void;
@@ -244,6 +244,8 @@ export type ServerMark =
   | "historySetAside"
   | "restored"
   | "diffFromDisk"
+  | "pingHeld"
+  | "logSyncHung"
   | "snapshotRequested"
   | "snapshotForced"
   | "quorumLost"

@@ -78,6 +78,19 @@ export const MULTI_READ_REPLY_MAX_BYTES: number = 16 * 1024 * 1024;
 export const MULTI_READ_REPLY_CEILING_BYTES: number = 256 * 1024 * 1024;
 /** When this much unparsed input waits on a throttled connection, its socket is paused. */
 export const HELD_INPUT_BYTES: number = 512 * 1024;
+/** When all connections together have this much unparsed input, a throttled connection is paused at once. */
+const UNPARSED_BYTES = 16 * 1024 * 1024;
+/**
+ * A member's clients wait while their small writes in flight have this size. Their large writes have as much again. The
+ * large writes of three members then fit into one buffer of the pool, and a larger bound only adds to every write's latency.
+ */
+const WRITES_IN_FLIGHT_BYTES = 2 * 1024 * 1024;
+/** A standalone server may have as much as so many members. */
+const STANDALONE_SHARES = 3;
+/** A write is large from this size on. */
+const LARGE_WRITE_BYTES = 16 * 1024;
+/** The least time for which a large write that is still arriving keeps its share of that bound while other writes wait. */
+const WRITE_ARRIVAL_TIME = 100;
 /**
  * The total characters of a connection's authenticated ids; an auth request beyond it fails. A learner forwards the ids
  * with every write, and the leader would disconnect it over a packet that is too long.
@@ -103,6 +116,8 @@ export const COMPRESSED_CHUNK_BYTES: number = 128 * 1024;
 const COMMITTED_TXNS_MIN = 500;
 /** The default of `learnerQueueBytes`. */
 export const LEARNER_QUEUE_BYTES: number = 64 * 1024 * 1024;
+/** A learner's send queue takes this share of `learnerQueueBytes`. Beyond it, the learner is fed as fast as it reads. */
+const LEARNER_SEND_SHARE = 1 / 32;
 /** How often a server whose disk was full checks for free space. */
 export const DISK_RETRY_INTERVAL: number = 1000;
 /** How often a server checks that the files which a restart needs are still there. */
@@ -123,8 +138,8 @@ export const EARLY_LEARNER_HOLD: number = 1000;
  * A Vivarium learner needs more, because it may finish the election 200 ms before an Apache leader does.
  */
 export const LEADER_CONNECT_TRIES: number = 10;
-/** When a learner has logged this much that is not durable, it stops reading from its leader until all of it is. */
-const LEARNER_BACKLOG_BYTES = 32 * 1024 * 1024;
+/** While a learner has logged more than this that is not durable, it does not read from its leader. */
+const LEARNER_BACKLOG_BYTES = 7 * 1024 * 1024;
 /** Bytes of proposals gathered for learners before they are handed to the host in the middle of an event. */
 const LEARNER_BATCH_BYTES = 256 * 1024;
 /** The bytes of a snapshot or of txns that a learner is sent per event while it synchronizes. */
@@ -160,6 +175,9 @@ export type Threshold =
   | "containerMaxPerMinute"
   | "snapshotSizeFactor"
   | "learnerQueueBytes"
+  | "learnerFedFromLog"
+  | "forwardedWriteWaits"
+  | "maxTreeBytes"
   | "committedBytes"
   | "maxConcurrentSyncs"
   | "maxTimeToWaitForEpoch"
@@ -202,6 +220,10 @@ export interface Limits {
   readonly lookupCacheBypasses: number;
   readonly diskRetryInterval: number;
   readonly diskProbeBytes: number;
+  readonly unparsedBytes: number;
+  readonly writesInFlightBytes: number;
+  readonly largeWriteBytes: number;
+  readonly writeArrivalTime: number;
   /** The simulator's record of which thresholds a run has reached. It must not affect the server. */
   readonly crossed?: (threshold: Threshold) => void;
 }
@@ -210,6 +232,7 @@ export function limitsOf(config: {
   readonly sizes?: Sizes;
   readonly limits?: Partial<Limits>;
   readonly commitLogCount: number;
+  readonly ensemble?: { readonly learnerQueueBytes: number } | undefined;
 }): Limits {
   const { batchBytes, queueBytes, snapshotNodes, committedTxns }: Partial<Sizes> = config.sizes ?? {};
   return {
@@ -246,6 +269,10 @@ export function limitsOf(config: {
     lookupCacheBypasses: LOOKUP_CACHE_BYPASSES,
     diskRetryInterval: DISK_RETRY_INTERVAL,
     diskProbeBytes: DISK_PROBE_BYTES,
+    unparsedBytes: UNPARSED_BYTES,
+    writesInFlightBytes: WRITES_IN_FLIGHT_BYTES * (config.ensemble === undefined ? STANDALONE_SHARES : 1),
+    largeWriteBytes: LARGE_WRITE_BYTES,
+    writeArrivalTime: WRITE_ARRIVAL_TIME,
     ...config.limits,
   };
 }
@@ -255,12 +282,14 @@ export interface CommittedLimits extends Pick<Limits, "committedTxns" | "crossed
   readonly committedBytes: number;
 }
 
-/** A leader's disk may lag by `learnerQueueBytes`, so memory holds the committed txns that are not yet in its log. */
-export function committedLimitsOf(
-  config: Parameters<typeof limitsOf>[0] & { readonly ensemble?: { readonly learnerQueueBytes: number } | undefined },
-): CommittedLimits {
+export function committedLimitsOf(config: Parameters<typeof limitsOf>[0]): CommittedLimits {
   const queueBytes = config.ensemble?.learnerQueueBytes ?? LEARNER_QUEUE_BYTES;
   return { ...limitsOf(config), committedBytes: queueBytes * Math.max(1, config.commitLogCount / COMMITTED_TXNS_MIN) };
+}
+
+/** The length of a send queue from which a learner lags. The host reports when a queue of this length has drained. */
+export function learnerSendBytesOf(limits: Limits, learnerQueueBytes: number): number {
+  return Math.max(limits.catchUpQueueBytes, learnerQueueBytes * LEARNER_SEND_SHARE);
 }
 
 invariant(REPLY_BATCH_BYTES <= SEND_QUEUE_HIGH_BYTES, "one batch of replies fits under the high-water mark");

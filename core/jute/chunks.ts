@@ -108,6 +108,18 @@ export class ChunkBuffer {
     this.#borrowed = false;
   }
 
+  /** For input that will wait: moves it out of a buffer that is much larger. Call it after {@link keep}. */
+  shrink(): void {
+    const left = this.limit - this.at;
+    if (this.bytes.length < Math.max(LARGE_MIN, 2 * left)) return;
+    const kept = allocateBytes(left);
+    copyBytes(this.bytes, this.at, this.limit, kept, 0);
+    giveBuffer(this.bytes);
+    this.bytes = kept;
+    this.at = 0;
+    this.limit = left;
+  }
+
   /** A frame may still be in use, so its buffer does not become a spare. */
   clear(): void {
     this.bytes = EMPTY;

@@ -17,6 +17,7 @@ import type { OwnerOptions } from "../tree/owner.ts";
 import { CONTAINER_OWNER, ttlOwner } from "../tree/owner.ts";
 import type { CreateFields } from "./prepare.ts";
 import type { ChangeRecord, PendingChanges } from "./pending-changes.ts";
+import { nodeBytesOf } from "./pending-changes.ts";
 
 export class ChangeRecorder {
   readonly #pending: PendingChanges;
@@ -110,6 +111,7 @@ export class ChangeRecorder {
     const node = this.#pending.change(nodeBefore, zxid);
     node.exists = false;
     this.#pending.quotas?.onDeleted(node.path, node.dataLength);
+    this.#pending.bound.add(-nodeBytesOf(node.path, node.dataLength), 0, false);
     this.#pending.put(node);
   }
 

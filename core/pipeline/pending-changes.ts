@@ -1,21 +1,24 @@
 /**
  * The state of the nodes once all outstanding txns are applied. New writes are validated against it (Java:
- * ZooKeeperServer.outstandingChanges and outstandingChangesForPath). It also predicts the tree digest and the quotas.
+ * ZooKeeperServer.outstandingChanges and outstandingChangesForPath). It also predicts the tree digest, the quotas
+ * and the size of the tree.
  *
  * Invariant: `#records[#head..]` is in zxid order, and `#newest` maps each path in it to its last record there.
  */
 import { KeyedMap } from "../base/keyed-map.ts";
+import { utf8Length } from "../jute/utf8.ts";
 import type { Limits } from "../limits.ts";
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { Acl } from "../protocol/data.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
-import { NO_NODE } from "../tree/data-tree.ts";
+import { NO_NODE, NODE_BYTES } from "../tree/data-tree.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { countsInDigest, nodeDigest } from "../tree/digest.ts";
 import { PendingQuotas } from "./pending-quotas.ts";
 import type { ServerState } from "./state.ts";
 import type { Totals } from "./stats.ts";
+import { TreeBound } from "./tree-bound.ts";
 import type { Audit } from "../verify.ts";
 
 /** A node as it will be after the txn `zxid`. `exists` false records a delete. */
@@ -63,10 +66,13 @@ export class PendingChanges {
   digest: AdHash;
   /** Undefined unless hard quotas are enforced. */
   quotas: PendingQuotas | undefined = undefined;
+  readonly bound: TreeBound;
   readonly #totals: Totals;
   readonly #limits: Limits;
 
-  constructor({ tree, config, stats, limits, bugs }: ServerState) {
+  constructor(state: ServerState) {
+    const { tree, config, stats, limits, bugs } = state;
+    this.bound = new TreeBound(state);
     this.#limits = limits;
     this.#totals = stats.totals;
     this.#tree = tree;
@@ -169,6 +175,7 @@ export class PendingChanges {
     }
     this.digest = digest.copy();
     this.quotas?.rollback();
+    this.bound.rollback();
   }
 
   /** Everything up to `zxid` is in the tree now. */
@@ -184,6 +191,7 @@ export class PendingChanges {
       record.previous = undefined;
     }
     this.quotas?.applied(zxid);
+    this.bound.applied(zxid);
     if (this.#closing.size > 0) this.#forgetClosed(zxid);
     if (this.#appliedSinceRenewal > this.#limits.pendingRenewalRecords) this.#renewIndex();
     if (this.#head === records.length) {
@@ -210,6 +218,7 @@ export class PendingChanges {
     if (nodes.length > 0) this.#closing.set(session, zxid);
     if (this.#digestEnabled) for (const node of nodes) this.digest.subtract(tree.digestOf(node));
     this.quotas?.onSessionClosed(session, nodes);
+    for (const node of nodes) this.bound.add(-NODE_BYTES - tree.pathLength(node) - tree.dataLength(node), 0, false);
     const paths: string[] = [];
     for (const before of changed.values()) {
       if (!before.exists) continue;
@@ -217,6 +226,7 @@ export class PendingChanges {
       record.exists = false;
       this.put(record);
       this.quotas?.onDeleted(record.path, record.dataLength);
+      this.bound.add(-nodeBytesOf(record.path, record.dataLength), 0, false);
       paths.push(record.path);
     }
     return { nodes, paths };
@@ -258,6 +268,7 @@ export class PendingChanges {
     this.#newest.clear();
     this.#owned.clear();
     this.#closing.clear();
+    this.bound.reset();
     this.quotas &&= new PendingQuotas(this.#tree);
     this.digest = this.#tree.treeDigest.copy();
   }
@@ -266,6 +277,7 @@ export class PendingChanges {
   verify(audit: Audit, lastZxid: Zxid): void {
     const applied = this.#tree.lastProcessedZxid;
     this.quotas?.verify(audit, lastZxid);
+    this.bound.verify(audit, lastZxid);
     const records = this.#records.slice(this.#head);
     const newest = new Map(records.map((record) => [record.path, record]));
     for (const zxid of [...records.map((record) => record.zxid), ...this.#closing.values()])
@@ -289,6 +301,11 @@ export class PendingChanges {
       "without outstanding txns the predicted digest is the tree's",
     );
   }
+}
+
+/** What a node adds to {@link DataTree.memoryBytes}, without its ACL. */
+export function nodeBytesOf(path: string, dataLength: number): number {
+  return NODE_BYTES + utf8Length(path) + dataLength;
 }
 
 /** Written out: a spread costs several times as much, and this is on the path of every write to a busy node. */

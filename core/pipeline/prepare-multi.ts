@@ -9,6 +9,7 @@ import { readMultiRequest } from "../protocol/multi.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { MultiTxn, SubTxn } from "../protocol/txns.ts";
 import type { PrepareStage } from "./prepare.ts";
+import { TREE_IS_FULL } from "./tree-bound.ts";
 
 /** Returns the txn, even for a failed multi. Returns an error code only if the body is malformed. */
 export function prepareMulti(stage: PrepareStage, body: Reader): MultiTxn | number {
@@ -20,16 +21,25 @@ export function prepareMulti(stage: PrepareStage, body: Reader): MultiTxn | numb
     return Code.MARSHALLINGERROR;
   const savepoint = stage.savepoint();
   const txns: SubTxn[] = [];
+  const { bound } = stage.pending;
   let failed = false;
+  let firstGrowing = -1;
   for (const op of ops) {
+    const before = bound.growth;
     const result = failed ? Code.RUNTIMEINCONSISTENCY : prepareOne(stage, op);
     if (typeof result !== "number") {
+      if (firstGrowing < 0 && bound.growth > before) firstGrowing = txns.length;
       txns.push(result);
       continue;
     }
     txns.push({ type: OpCode.error, err: result });
     if (!failed) stage.rollback(savepoint);
     failed = true;
+  }
+  if (!failed && !bound.admits()) {
+    stage.rollback(savepoint);
+    txns.fill({ type: OpCode.error, err: Code.RUNTIMEINCONSISTENCY }, firstGrowing);
+    txns[firstGrowing] = { type: OpCode.error, err: TREE_IS_FULL };
   }
   return { type: OpCode.multi, txns };
 }

@@ -35,7 +35,9 @@ import {
 import { pathFault } from "../protocol/paths.ts";
 import type { SubTxn, Txn } from "../protocol/txns.ts";
 import { TTL_MAX, writeTxn, writeTxnDigest, writeTxnHeader } from "../protocol/txns.ts";
+import { heapBytesOf, isSameAcl } from "../tree/acl-cache.ts";
 import { nextVersion } from "../tree/counters.ts";
+import { NODE_BYTES } from "../tree/data-tree.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import { OwnerKind, isExpired, ownerHigh, ownerKindOf, ownerLow, ttlOf } from "../tree/owner.ts";
@@ -45,12 +47,13 @@ import { ChangeRecorder } from "./change-recorder.ts";
 import { deleteEphemerals } from "./close-session.ts";
 import { keepPayload, shareData } from "./payloads.ts";
 import type { ChangeRecord } from "./pending-changes.ts";
-import { PendingChanges } from "./pending-changes.ts";
+import { nodeBytesOf, PendingChanges } from "./pending-changes.ts";
 import { prepareMulti } from "./prepare-multi.ts";
 import type { Request } from "./request.ts";
 import { LOCAL_OWNER } from "./request.ts";
 import { readFirstPath } from "./slow-log.ts";
 import type { ServerState } from "./state.ts";
+import { RESERVE_NODE_BYTES, TREE_IS_FULL } from "./tree-bound.ts";
 import { WriteAccess } from "./write-access.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
@@ -80,6 +83,7 @@ export class PrepareStage {
   readonly #quotaLog = new QuotaLog();
   readonly #changes: ChangeRecorder;
   readonly #access: WriteAccess;
+  #isMulti = false;
   readonly pending: PendingChanges;
   /** The last zxid that was assigned. Invariant: the tree has applied no later one. */
   lastZxid: Zxid;
@@ -129,6 +133,8 @@ export class PrepareStage {
     const zxid = nextZxid(this.lastZxid);
     this.lastZxid = zxid;
     this.#access.begin(request);
+    this.#isMulti = request.type === OpCode.multi;
+    this.pending.bound.begin(cx, zxid);
     this.#changes.begin(zxid, cx.wall, request.session);
     request.zxid = zxid;
     request.time = cx.wall;
@@ -138,6 +144,7 @@ export class PrepareStage {
     invariant(request.zxid === this.lastZxid, "one request is prepared at a time");
     request.txn = txn;
     this.#quotaLog.flush(cx);
+    this.pending.bound.end(cx);
     const w = this.#encode(request, txn);
     this.#state.stats.proposalSize(w.length);
     const payload = keepPayload(cx, this.#arena, w.bytes, w.length);
@@ -269,6 +276,11 @@ export class PrepareStage {
     if (this.pending.get(finalPath) !== undefined) return Code.NODEEXISTS;
     if (this.#isSessionEphemeral(parent)) return Code.NOCHILDRENFOREPHEMERALS;
     if (!this.#withinQuota(finalPath, fields.data?.length ?? 0, 1)) return Code.QUOTAEXCEEDED;
+    const nodeBytes = nodeBytesOf(finalPath, fields.data?.length ?? 0);
+    const aclBytes = this.pending.bound.useAcl(acl);
+    const isTransient = type === OpCode.createContainer || (type !== OpCode.createTTL && isEphemeral(flags));
+    if (!this.#mayGrow(nodeBytes, aclBytes, isTransient && nodeBytes + aclBytes <= NODE_BYTES + RESERVE_NODE_BYTES))
+      return TREE_IS_FULL;
     return this.#changes.create(fields, finalPath, acl, parent);
   }
 
@@ -333,6 +345,12 @@ export class PrepareStage {
       return Code.QUOTAEXCEEDED;
     }
     if (version !== -1 && version !== before.version && !this.#state.bugs.versionNotChecked) return Code.BADVERSION;
+    const length = data?.length ?? 0;
+    if (length !== before.dataLength) {
+      const isSmall = path.length + length <= RESERVE_NODE_BYTES;
+      if (!this.#mayGrow(length - before.dataLength, 0, isSmall && this.#isSessionEphemeral(before)))
+        return TREE_IS_FULL;
+    }
     return this.#changes.setData(before, data);
   }
 
@@ -346,6 +364,9 @@ export class PrepareStage {
     if (before === undefined) return Code.NONODE;
     if (!this.#access.allows(before.acl, Perms.ADMIN)) return Code.NOAUTH;
     if (version !== -1 && version !== before.aversion) return Code.BADVERSION;
+    const freed =
+      this.#state.tree.aclUses(before.acl) === 1 && !isSameAcl(acl, before.acl) ? heapBytesOf(before.acl) : 0;
+    if (!this.#mayGrow(0, Math.max(0, this.pending.bound.useAcl(acl) - freed), false)) return TREE_IS_FULL;
     return this.#changes.setAcl(before, acl);
   }
 
@@ -374,6 +395,15 @@ export class PrepareStage {
 
   #isSessionEphemeral({ owner }: ChangeRecord): boolean {
     return ownerKindOf(ownerHigh(owner), ownerLow(owner), this.#changes.ownerOptions) === OwnerKind.session;
+  }
+
+  /** Notes what an operation adds to the tree. A multi is judged after its last operation, which may free as much. */
+  #mayGrow(nodeBytes: number, aclBytes: number, mayUseReserve: boolean): boolean {
+    const { bound } = this.pending;
+    bound.add(nodeBytes, aclBytes, mayUseReserve);
+    if (this.#isMulti || bound.admits()) return true;
+    bound.rollback();
+    return false;
   }
 
   #growth(before: ChangeRecord, data: Uint8Array | null): number {

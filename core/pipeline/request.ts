@@ -11,6 +11,7 @@ import type { Id } from "../protocol/data.ts";
 import { Code } from "../protocol/codes.ts";
 import type { Txn } from "../protocol/txns.ts";
 import type { Watcher } from "../watch/watch-table.ts";
+import type { WriteBudget } from "./write-budget.ts";
 
 /** Where a request came from and its reply goes: a client connection, as far as the pipeline knows it. */
 export interface Origin extends Watcher {
@@ -50,7 +51,7 @@ export class Request {
   txn: Txn | undefined = undefined;
   /** The tree digest that prepare predicted for this txn, modulo 2^53; -1 if there is none. */
   digest = -1;
-  /** The encoded txn, on the server that has prepared it. Like the data of `txn`, it is valid until the txn is applied. */
+  /** The encoded txn, on a server that has prepared or logged it. Like the data of `txn`, it is valid until the txn is applied. */
   payload: Uint8Array | undefined = undefined;
   /** A copy of the body, where the request has to wait before it is decoded. */
   body: Uint8Array | undefined = undefined;
@@ -58,6 +59,10 @@ export class Request {
   replyBytes = 0;
   /** What it adds to its connection's queued bytes, while it is in the throttle or unanswered. */
   queuedBytes = 0;
+  /** The budget that counts a write, what it counts, and how many holders have yet to release the write. */
+  budget: WriteBudget | undefined = undefined;
+  budgetBytes = 0;
+  budgetHolders = 0;
   /** For a request that is worked in slices: those that are left, and after the last one the code of its reply. */
   slices: Iterator<void, number> | number | undefined = undefined;
   /** It no longer counts as in process: it was answered, or is a read blocked by backpressure. */
@@ -98,6 +103,8 @@ export class Request {
 /** For an audit: what the pipeline has taken and not answered. The `verify` of each stage adds its part. */
 export interface InFlight {
   readonly requests: Request[];
+  /** What a leader's log has yet to sync. These writes may be answered already. */
+  readonly unsynced: Request[];
   /** The sessions that the leader has been asked to revalidate. */
   readonly revalidations: SessionId[];
 }

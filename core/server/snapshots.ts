@@ -110,8 +110,8 @@ export class Snapshots {
     return Math.min(this.#current?.job.wakeAt ?? Infinity, this.#purgeAt);
   }
 
-  /** A purge leaves the `foreign` files alone. */
-  onDeadline(cx: Context, foreign: readonly FileName[] = []): void {
+  /** A purge leaves the `foreign` files alone, and the logs with txns after `neededAfter`. */
+  onDeadline(cx: Context, foreign: readonly FileName[] = [], neededAfter?: Zxid): void {
     this.#current?.job.onDeadline(cx);
     if (cx.now < this.#purgeAt) return;
     const { config } = this.#state;
@@ -120,7 +120,7 @@ export class Snapshots {
     const purging = (this.#purging = { isAbandoned: false });
     this.#disk.run(
       cx,
-      (io) => autopurge(io, config, { foreign, isAbandoned: () => purging.isAbandoned }),
+      (io) => autopurge(io, config, { foreign, neededAfter, isAbandoned: () => purging.isAbandoned }),
       () => (this.#purging = undefined),
     );
   }

@@ -454,7 +454,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
       !this.#isDraining || requests.length > 0 || audit.diskOperations > 0,
       "a restore waits only for the disk",
     );
-    this.#parts.verify(audit, { requests, revalidations: [] });
+    this.#parts.verify(audit, { requests, unsynced: [], revalidations: [] });
     this.#files.verify(audit);
     serving?.prepare.verify(audit, requests);
     serving?.space.verify(audit);

@@ -15,6 +15,9 @@ const ACL_ID_MAX = 0x7fff_ffff;
 /** For a node whose ACL is missing from its snapshot. It allows nothing, unless log replay restores the ACL. */
 export const CLOSED_ACL: readonly Acl[] = Object.freeze([Object.freeze({ perms: 0, scheme: "world", id: "anyone" })]);
 
+/** What the JavaScript heap holds for an interned ACL, for each of its entries, and for each character with its key. */
+const [ACL_BYTES, ENTRY_BYTES, CHARACTER_BYTES] = [256, 128, 3];
+
 interface Entry {
   readonly id: number;
   readonly acl: readonly Acl[];
@@ -28,12 +31,19 @@ export class AclCache {
   /** The entry interned last: most creates in a row use the same ACL, and comparing is cheaper than a key. */
   #last: Entry | undefined;
   #lastId = 0;
+  /** Invariant: the sum of {@link heapBytesOf} over all entries. */
+  #heapBytes = 0;
   readonly #idMax: number;
   /** The entries by their ids in the snapshot that is being loaded. */
   readonly #loaded = new KeyedMap<number, Entry>();
 
   constructor(idMax: number = ACL_ID_MAX) {
     this.#idMax = idMax;
+  }
+
+  /** An estimate of what the interned ACLs take of the JavaScript heap. */
+  get heapBytes(): number {
+    return this.#heapBytes;
   }
 
   /** The id of this ACL, registered if new. Increments its reference count. */
@@ -72,7 +82,8 @@ export class AclCache {
   }
 
   usesOf(acl: readonly Acl[]): number {
-    return this.#byKey.get(keyOf(acl))?.uses ?? 0;
+    const last = this.#last;
+    return (last !== undefined && isSameAcl(last.acl, acl) ? last : this.#byKey.get(keyOf(acl)))?.uses ?? 0;
   }
 
   /** Registers a snapshot's entry with no references. False if the id is invalid. */
@@ -105,6 +116,7 @@ export class AclCache {
     this.#loaded.clear();
     this.#last = undefined;
     this.#lastId = 0;
+    this.#heapBytes = 0;
   }
 
   #entryOf(acl: readonly Acl[]): Entry {
@@ -114,6 +126,7 @@ export class AclCache {
       entry = { id: this.#takeId(), acl, key, uses: 0 };
       this.#byId.set(entry.id, entry);
       this.#byKey.set(key, entry);
+      this.#heapBytes += heapBytesOf(acl);
     }
     return entry;
   }
@@ -128,6 +141,7 @@ export class AclCache {
   #forget(entry: Entry): void {
     this.#byId.delete(entry.id);
     this.#byKey.delete(entry.key);
+    this.#heapBytes -= heapBytesOf(entry.acl);
     if (this.#last === entry) this.#last = undefined;
   }
 
@@ -141,9 +155,20 @@ export class AclCache {
       audit.equal("the reference count of an ACL", entry.uses, uses.get(entry.id));
       audit.equal("the key of an ACL", entry.key, keyOf(entry.acl));
     }
+    audit.equal(
+      "the heap bytes of all ACLs",
+      this.#heapBytes,
+      this.#byId.values().reduce((sum, { acl }) => sum + heapBytesOf(acl), 0),
+    );
     audit.holds(this.#last === undefined || this.#byId.get(this.#last.id) === this.#last, "the cached ACL is interned");
     audit.equal("the number of a loaded snapshot's ACL ids", this.#loaded.size, 0);
   }
+}
+
+export function heapBytesOf(acl: readonly Acl[]): number {
+  let bytes = ACL_BYTES;
+  for (const { scheme, id } of acl) bytes += ENTRY_BYTES + CHARACTER_BYTES * (scheme.length + id.length);
+  return bytes;
 }
 
 export function isSameAcl(a: readonly Acl[], b: readonly Acl[]): boolean {
@@ -158,7 +183,7 @@ export function isSameAcl(a: readonly Acl[], b: readonly Acl[]): boolean {
 }
 
 /** Lengths make the parts unambiguous. A missing ACL does not share its entry with an equal one that a client has set. */
-function keyOf(acl: readonly Acl[]): string {
+export function keyOf(acl: readonly Acl[]): string {
   if (acl === CLOSED_ACL) return "missing";
   let key = "";
   for (const { perms, scheme, id } of acl) key += `;${perms}:${scheme.length}:${scheme}:${id.length}:${id}`;

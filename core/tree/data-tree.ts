@@ -47,6 +47,8 @@ export interface StatPersisted {
   pzxid: Zxid;
 }
 
+/** What a node takes beside its path and data, rounded up. */
+export const NODE_BYTES = 250;
 const NO_DATA = new Uint8Array(0);
 
 export class DataTree implements CursorSource {
@@ -265,6 +267,15 @@ export class DataTree implements CursorSource {
   /** Path and data bytes as ZooKeeper reports them: the root's second name `/` counts too. */
   get approximateDataSize(): number {
     return this.#state.pathBytes + this.#state.nodes.usage(ROOT).bytes + 1;
+  }
+
+  /** An estimate of the memory that the tree needs, with its ACLs. It falls as soon as nodes are deleted. */
+  get memoryBytes(): number {
+    return this.approximateDataSize + NODE_BYTES * this.nodeCount + this.aclBytes;
+  }
+  /** The part of that which is on the JavaScript heap. */
+  get aclBytes(): number {
+    return this.#state.acls.heapBytes;
   }
 
   /** Paths in the order of creation. */

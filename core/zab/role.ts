@@ -196,6 +196,9 @@ export interface Role {
   /** Writes accepted and not yet committed. */
   readonly outstanding: number;
 
+  /** @internal A leader's learners that lag have yet to be sent the txns after this one. */
+  readonly logNeededAfter?: Zxid | undefined;
+
   /** For four-letter words. */
   describe(): RoleDescription;
   /** @internal Also adds the requests that the role holds to `inFlight`. */
@@ -214,6 +217,8 @@ export interface LearnerDescription {
   readonly id: number;
   readonly observer: boolean;
   readonly synced: boolean;
+  /** Its send queue was full, so it is fed from the leader's memory or log. */
+  readonly lags: boolean;
   readonly acknowledged: Zxid;
 }
 

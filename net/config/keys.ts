@@ -105,6 +105,13 @@ const SESSIONS: readonly KeyRow[] = [
     "limit on the memory of a connection's watches; each watch counts as 72 bytes plus its path; 0 = no limit (not in Apache)",
     (d, v) => (d.server.maxWatchBytesPerConnection = v),
   ),
+  row(
+    "maxTreeBytes",
+    integer("bytes", 2_000_000_000, 0, Number.MAX_SAFE_INTEGER),
+    "70 % of the memory limit above 350 MiB, and at least an eighth of that limit",
+    "a write that would take the tree beyond this size fails with SYSTEMERROR; each node counts as 250 bytes plus its path and data; 0 = no limit, also for ACLs (not in Apache)",
+    (d, v) => (d.server.maxTreeBytes = v),
+  ),
   server(
     "nio.sessionlessCnxnTimeout",
     "sessionlessCnxnTimeout",

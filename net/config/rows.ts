@@ -108,7 +108,7 @@ export function row<T>(
     apply(draft, value, written) {
       const parsed = kind.parse(value);
       // No example: copied into the file, it could switch on something that was not meant.
-      if (parsed === undefined) return `"${value}" is not ${kind.name}`;
+      if (parsed === undefined) return `"${value}" is not ${kind.nameWithRange?.(value) ?? kind.name}`;
       set(draft, parsed, written);
       return undefined;
     },

@@ -3,14 +3,18 @@
 export interface ValueKind<T> {
   /** Ends the sentence `"x" is not …`. */
   readonly name: string;
+  /** Takes the place of `name` for a value that only the bounds rule out. */
+  readonly nameWithRange?: (text: string) => string | undefined;
   readonly example: string;
   readonly parse: (text: string) => T | undefined;
 }
 
 export function integer(unit: string, example: number, min: number = 0, max: number = 0x7fff_ffff): ValueKind<number> {
   const bounds = min > 0 ? ` of at least ${min}` : "";
+  const kind = `a whole number${unit === "" ? "" : ` of ${unit}`}`;
   return {
-    name: `a whole number${unit === "" ? "" : ` of ${unit}`}${bounds}`,
+    name: `${kind}${bounds}`,
+    nameWithRange: (text) => (/^([+-]?\d+|(0x|#)[\da-f]+)$/i.test(text) ? `${kind} from ${min} to ${max}` : undefined),
     example: String(example),
     parse(text) {
       // Java's Integer.decode also reads hexadecimal.

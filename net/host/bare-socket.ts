@@ -17,7 +17,7 @@ interface Handle {
   readonly fd: number;
   readonly bytesRead: number;
   /** Node takes any other result than undefined for the next buffer. */
-  onread: () => undefined;
+  onread: () => Uint8Array | undefined;
   onconnection: (error: number, accepted?: Handle) => void;
   useUserBuffer(buffer: Uint8Array): void;
   readStart(): number;
@@ -141,6 +141,8 @@ export function writeNow({ fd }: Descriptor, bytes: Uint8Array, length: number):
 }
 
 export interface BareReader {
+  /** Where the next read goes: the host's buffer, or its beginning. */
+  readonly nextBuffer: Uint8Array;
   /** `length` bytes are at the start of the buffer. */
   onRead(length: number): void;
   /** The peer has finished, or reading has failed. Only the socket from {@link BareSocket.wrap} can tell which. */
@@ -154,6 +156,7 @@ export class BareSocket {
   readonly #handle: Handle;
   readonly #sockets: BareSockets;
   #reader: BareReader | undefined;
+  #buffer: Uint8Array;
 
   /** If it throws, the handle is still fit for Node's own `net.Socket`. */
   constructor(handle: Handle, keepAlive: boolean, buffer: Uint8Array, sockets: BareSockets) {
@@ -165,12 +168,15 @@ export class BareSocket {
     this.remotePort = peer.port;
     this.#handle = handle;
     this.#sockets = sockets;
+    this.#buffer = buffer;
     let total = 0;
     handle.onread = () => {
       const length = handle.bytesRead - total;
       total += length;
-      if (length > 0) this.#reader!.onRead(length);
-      else this.#reader!.onNothingRead();
+      const reader = this.#reader!;
+      if (length === 0) return void reader.onNothingRead();
+      reader.onRead(length);
+      return reader.nextBuffer === this.#buffer ? undefined : (this.#buffer = reader.nextBuffer);
     };
     // Last, because it cannot be undone.
     handle.useUserBuffer(buffer);

@@ -11,7 +11,7 @@ export interface TlsHandle {
   readonly bytesRead: number;
   /** If this is false, the socket calls `readStart` when it wants more. */
   reading?: boolean;
-  onread: () => undefined;
+  onread: () => Uint8Array | undefined;
   useUserBuffer(buffer: Uint8Array): void;
   readStop(): number;
 }

@@ -37,6 +37,8 @@ export interface LinkHost {
   readonly pool: BufferPool;
   /** The actor may use its bytes only during one call. Not a Buffer, whose `slice` does not copy. */
   readonly readBuffer: Uint8Array;
+  /** The beginning of that buffer, into which a client's next bytes are read. See {@link clientReadBytes}. */
+  clientBuffer: Uint8Array;
   /** Counts the turns of the event loop. */
   turn: number;
   /** The link's socket is closed. */
@@ -58,6 +60,8 @@ const QUEUE_SIZES = [1024, 8 * 1024, 64 * 1024, 512 * 1024];
 const LINGER_MS = 1000;
 /** After a close, the time that the peer gets to read the queued bytes. */
 const FLUSH_MS = 60_000;
+const CLIENT_READS_BYTES = 16 * 1024 * 1024;
+const CLIENT_READ_MIN = 16 * 1024;
 /** Below this a loop beats `set`, which has to make a view first. */
 const COPY_BY_LOOP = 48;
 
@@ -118,6 +122,9 @@ export class Link implements BareReader {
   get wantsBytes(): boolean {
     return !this.#paused;
   }
+  get nextBuffer(): Uint8Array {
+    return this.isToServer ? this.#host.readBuffer : this.#host.clientBuffer;
+  }
   get queued(): number {
     return this.#used + this.#inFlight;
   }
@@ -125,7 +132,10 @@ export class Link implements BareReader {
   /** The connection as a `net.Socket`. A bare socket is wrapped, and stays so. */
   stream(): Socket {
     if (!(this.#socket instanceof BareSocket)) return this.#socket;
-    const onread = readInto(this.#host.readBuffer, () => this);
+    const onread = readInto(
+      () => this.nextBuffer,
+      () => this,
+    );
     const socket = (this.#socket = this.#socket.wrap(onread));
     this.#listen(socket);
     return socket;
@@ -381,8 +391,16 @@ function queueSize(needed: number): number {
   return 2 ** Math.ceil(Math.log2(needed));
 }
 
+/**
+ * The most that one read takes from a client, as a power of two. An actor can pause a connection only after a read, and
+ * must keep those bytes. So reads get shorter as connections get more, and one read of each stays within a bound.
+ */
+export function clientReadBytes(connections: number): number {
+  return Math.max(CLIENT_READ_MIN, CLIENT_READS_BYTES >>> (32 - Math.clz32(connections)));
+}
+
 /** The option that makes a socket read into the shared buffer, which saves an allocation of 64 KiB for every read. */
-export function readInto(buffer: Uint8Array, link: () => Link): OnReadOpts {
+export function readInto(buffer: OnReadOpts["buffer"], link: () => Link): OnReadOpts {
   const callback = (length: number): boolean => {
     link().onRead(length);
     return link().wantsBytes;

@@ -13,7 +13,7 @@ import type { BareSocket, BareSockets } from "./bare-socket.ts";
 import { bindAddress, hostToListenOn } from "./bind-address.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
-import { Link, detailOf, readInto } from "./connection.ts";
+import { Link, clientReadBytes, detailOf, readInto } from "./connection.ts";
 import type { Linger, LinkEvents, LinkHost, LinkOrigin } from "./connection.ts";
 
 export interface Listener {
@@ -127,10 +127,12 @@ export class Tcp {
   ) {
     const gone = (link: Link): void => {
       this.#links.delete(link.conn);
+      this.#sizeClientReads();
       this.#lingering.delete(link);
       if (this.#lingering.size === 0) this.#onQuiet?.();
     };
-    this.#linkHost = { linger: "brief", events, pool, readBuffer: new Uint8Array(READ_BUFFER), turn: 0, gone };
+    const readBuffer = new Uint8Array(READ_BUFFER);
+    this.#linkHost = { linger: "brief", events, pool, readBuffer, clientBuffer: readBuffer, turn: 0, gone };
     const warn = events.log.bind(events, "warn");
     this.#bareSockets = Bare && new Bare(this.#linkHost.readBuffer, warn);
     this.#dialling = dialling;
@@ -420,7 +422,14 @@ export class Tcp {
   #add(conn: ConnId, socket: Socket | BareSocket, origin: LinkOrigin): Link {
     const link = new Link(conn, socket, origin, this.#linkHost);
     this.#links.set(conn, link);
+    this.#sizeClientReads();
     return link;
+  }
+
+  #sizeClientReads(): void {
+    const host = this.#linkHost;
+    const length = Math.min(READ_BUFFER, clientReadBytes(this.#links.size));
+    if (length !== host.clientBuffer.length) host.clientBuffer = host.readBuffer.subarray(0, length);
   }
 }
 

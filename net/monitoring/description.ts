@@ -10,7 +10,7 @@ import { keptGauges } from "../data/kept.ts";
 import { isSameDirectory } from "../system/directories.ts";
 import { volumesGauge } from "../data/free-space.ts";
 import { fileDescriptors } from "../host/file-descriptors.ts";
-import { heapUse, memoryGauge } from "../system/memory.ts";
+import { heapUse, memoryGauge, memoryLimitGauge } from "../system/memory.ts";
 import { packageFile } from "../system/package-files.ts";
 import { homeDirectory } from "../system/home-directory.ts";
 
@@ -31,6 +31,7 @@ export function describeServer(
     volumes,
     memory: memoryGauge(),
     heap: heapUse,
+    memoryLimit: memoryLimitGauge(),
   };
 }
 

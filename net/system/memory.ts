@@ -20,20 +20,44 @@ interface Limit {
 
 /** A limit can be changed from outside the process. */
 const LIMITS_KEPT_MS = 10_000;
+const DATA_SEGMENTS = /^VmData:\s+(\d+)/m;
+const RESIDENT = /^VmRSS:\s+(\d+)/m;
+const ADDRESS_SPACE = /^VmSize:\s+(\d+)/m;
 
 export function memoryGauge(read: Read = readKernelFile): () => MemoryUse | undefined {
-  let limits: Limit[] = [];
-  let readAt = -Infinity;
+  const limitsNow = cached(() => limitsOf(read));
   return () => {
     const resident = residentBytes();
     if (resident === undefined) return undefined;
-    if (performance.now() >= readAt + LIMITS_KEPT_MS) [limits, readAt] = [limitsOf(read), performance.now()];
-    const uses = limits.map(({ usage, ...limit }) => ({
-      used: usage === undefined ? resident : 1024 * Number(usage.exec(read("/proc/self/status"))?.[1] ?? 0),
+    const uses = limitsNow().map(({ usage, ...limit }) => ({
+      used: usage === undefined ? resident : statusBytes(read, usage),
       ...limit,
     }));
     return uses.sort((a, b) => a.limit - a.used - (b.limit - b.used))[0];
   };
+}
+
+/** The most memory that the process may use. A ulimit also counts address space that Node reserves at its start. */
+export function memoryLimitGauge(read: Read = readKernelFile): () => number {
+  const reserved = new Map<RegExp | undefined, number>();
+  const reservedOf = (usage: RegExp | undefined): number =>
+    usage === undefined ? 0 : Math.max(0, statusBytes(read, usage) - statusBytes(read, RESIDENT));
+  return cached(() =>
+    Math.min(...limitsOf(read).map(({ limit, usage }) => limit - reserved.getOrInsertComputed(usage, reservedOf))),
+  );
+}
+
+function cached<T>(compute: () => T): () => T {
+  let value: T;
+  let readAt = -Infinity;
+  return () => {
+    if (performance.now() >= readAt + LIMITS_KEPT_MS) [value, readAt] = [compute(), performance.now()];
+    return value;
+  };
+}
+
+function statusBytes(read: Read, line: RegExp): number {
+  return 1024 * Number(line.exec(read("/proc/self/status"))?.[1] ?? 0);
 }
 
 /**
@@ -54,11 +78,11 @@ function limitsOf(read: Read): Limit[] {
   return [
     { limitedBy: "the machine", limit: os.totalmem() },
     ...cgroupFiles(read).map((file) => ({ limitedBy: "the container or cgroup", limit: Number(read(file)) })),
-    { limitedBy: "ulimit -d", limit: Number(/^Max data size +(\d+)/m.exec(ulimits)?.[1]), usage: /^VmData:\s+(\d+)/m },
+    { limitedBy: "ulimit -d", limit: Number(/^Max data size +(\d+)/m.exec(ulimits)?.[1]), usage: DATA_SEGMENTS },
     {
       limitedBy: "ulimit -v",
       limit: Number(/^Max address space +(\d+)/m.exec(ulimits)?.[1]),
-      usage: /^VmSize:\s+(\d+)/m,
+      usage: ADDRESS_SPACE,
     },
   ].filter(({ limit }) => limit > 0);
 }

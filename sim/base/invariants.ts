@@ -15,6 +15,7 @@
  * - W2 counts the reply to a ping too, so it also finds a missing event of an idle client.
  * - L9 is checked in the phase `aftermath`. The connection throttle may still refuse a client, and a slow reader may
  *   still be closed.
+ * - L11 and L12 are checked in the phase `load`, from when all servers serve until the first fault that is no short delay.
  * - V1 is checked after a sample of the events, and at the end of every run. A violation does not end the run, and is
  *   the verdict only if no other check fails.
  * - K1 also covers the fields that the library chooses: its session, zxids, xids, credentials and the watches that it
@@ -225,6 +226,14 @@ const TABLE = {
   L10: [
     "a member says why it does not serve",
     "A member that does not serve states a reason in its status and its metric, and reports no progress while its roles keep failing.",
+  ],
+  L11: [
+    "load alone costs nothing",
+    "Under load, and delays below every lease and timeout, there is no election, dropped learner or expired session, and only a documented limit closes a connection.",
+  ],
+  L12: [
+    "writes in flight are bounded",
+    "The writes that a leader has proposed, and has not both committed and synced, stay within a bound in bytes for each member.",
   ],
   V1: [
     "derived state is exact",

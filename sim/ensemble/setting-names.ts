@@ -6,6 +6,7 @@ import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 
 export const SERVER_NAMES: OptionNames<ServerConfig> = namesOf(DEFAULT_SERVER_CONFIG, {
   maxWatchBytesPerConnection: true,
+  maxTreeBytes: true,
   multiReadMaxOps: true,
   multiReadMaxResponseBytes: true,
   forceSync: true,

@@ -82,7 +82,7 @@ function drawEnsembleFields(prng: Prng): Pick<Scenario, "ensemble" | "phases" | 
       emptyStartNeedsAllVoters: true,
       ...(prng.chance(1, 4) && { recoverFromBestCopy: true }),
     },
-    phases: PHASE_NAMES.filter((name) => always.includes(name) || prng.chance(1, 3)),
+    phases: PHASE_NAMES.filter((name) => always.includes(name) || (name !== "load" && prng.chance(1, 3))),
     ...(prng.chance(1, 5) && { trouble: pick(prng, TROUBLE_NAMES) }),
   };
 }

@@ -2,7 +2,7 @@
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
 import type { LimitName, ScenarioLimits } from "../scenario/limits.ts";
-import { LIMIT_MINIMA, LIMIT_NAMES, QUEUE_LIMITS } from "../scenario/limits.ts";
+import { LIMIT_MINIMA, LIMIT_NAMES, QUEUE_LIMITS, WRITE_LIMITS } from "../scenario/limits.ts";
 import type { NetworkProfile } from "../world/network/network.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
 
@@ -12,6 +12,7 @@ const CLOSING_LIMITS: readonly LimitName[] = ["backlogMaxBytes", "replyQueueMaxB
 /** Each limit is low in about half of the runs, independently: one low limit can keep a run from reaching another. */
 export function drawLimits(prng: Prng, { window }: NetworkProfile, hasSmallQueues: boolean): ScenarioLimits {
   const lowered = LIMIT_NAMES.filter((name) => {
+    if (WRITE_LIMITS.includes(name)) return false;
     if (QUEUE_LIMITS.includes(name)) return window < FAST_NETWORK.window && (hasSmallQueues || prng.chance(2, 3));
     return prng.chance(1, CLOSING_LIMITS.includes(name) ? 4 : 2);
   });

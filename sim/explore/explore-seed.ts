@@ -23,7 +23,7 @@ import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import { drawSmall } from "./draw-small.ts";
 import { drawStandalone } from "./draw-standalone.ts";
-import { deposedLeaderOf, drawProfiled, incidentOf, removalsOf } from "./occasional-runs.ts";
+import { deposedLeaderOf, drawProfiled, incidentOf, loadOf, removalsOf } from "./occasional-runs.ts";
 import { PROCEDURE_FROM } from "./procedure-draft.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
@@ -154,6 +154,9 @@ const FURTHER_RUNS: readonly FurtherRuns[] = [
   {
     run: (search, { seed, choices }) => runAlone(search, incidentOf(seed, choices)),
   },
+  {
+    run: (search, { seed, choices }) => runDense(search, loadOf(seed, choices)),
+  },
 ];
 
 /** The seed's first scenario. */
@@ -193,8 +196,8 @@ function runDenseEnsembles(search: SeedSearch, { seed, choices }: Draw): void {
   }
 }
 
-function runDense(search: SeedSearch, dense: DenseRun): void {
-  search.runDense({ ...dense, scenario: failingFast(dense.scenario) });
+function runDense(search: SeedSearch, dense: DenseRun | undefined): void {
+  if (dense !== undefined) search.runDense({ ...dense, scenario: failingFast(dense.scenario) });
 }
 
 function runAlone(search: SeedSearch, scenario: Scenario | undefined): void {

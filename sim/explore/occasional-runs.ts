@@ -3,9 +3,11 @@ import { Prng } from "../../core/base/prng.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Choices } from "./choices.ts";
 import { drawOptions, hasDefaults } from "./choices.ts";
+import type { DenseRun } from "./draw-dense.ts";
 import { drawDense } from "./draw-dense.ts";
 import { drawDeposedLeader } from "./draw-deposed-leader.ts";
 import { drawIncident } from "./draw-incident.ts";
+import { drawLoad } from "./draw-load.ts";
 import { withRemovals } from "./draw-removals.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import type { Profile } from "./draw-settings.ts";
@@ -18,6 +20,7 @@ const PROFILES_EVERY = 11;
 const DEPOSED_ONE_IN = 4;
 /** Incidents may take a tenth of a campaign's time. */
 const INCIDENT_ONE_IN = 5;
+const LOAD_ONE_IN = 2;
 
 /** A run in which files are removed. */
 export function removalsOf(seed: number, choices: Choices): Scenario | undefined {
@@ -58,6 +61,14 @@ export function incidentOf(seed: number, choices: Choices): Scenario | undefined
   const prng = new Prng(seed).fork("incident servers");
   const standalone = drawIsStandalone(choices, prng, 10);
   return drawIncident(seed, drawOptions(choices, prng), standalone);
+}
+
+/** A run under load. A campaign's own settings may make the load too much for the timeouts, so its runs all have faults. */
+export function loadOf(seed: number, choices: Choices): DenseRun | undefined {
+  const prng = new Prng(seed).fork("has a load");
+  if (!prng.chance(1, LOAD_ONE_IN)) return undefined;
+  const isAlone = prng.chance(1, 2) && (choices.config ?? choices.ensemble) === undefined;
+  return drawLoad(seed, drawOptions(choices, prng), drawIsStandalone(choices, prng, 8), isAlone);
 }
 
 function drawIsStandalone(choices: Choices, prng: Prng, oneIn: number): boolean {

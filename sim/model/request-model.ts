@@ -15,6 +15,8 @@ import { explainReconfig } from "./config-model.ts";
 import { isCounterFull, versionAfter } from "./counter-model.ts";
 import type { Node } from "./quota-model.ts";
 import { exceedsQuota } from "./quota-model.ts";
+import type { Growth, SizeRule } from "./size-model.ts";
+import { explainSize, sizeOf, SMALL_NODE_BYTES } from "./size-model.ts";
 import type { TreeModel } from "./tree-model.ts";
 import { formatAcl, parentOf } from "./tree-model.ts";
 import { hasClass } from "../workload/steps.ts";
@@ -49,6 +51,8 @@ export interface Rules {
   readonly skipAcl: boolean;
   readonly extendedTypes: boolean;
   readonly enforceQuota: boolean;
+  /** Absent: the tree may grow without a bound. */
+  readonly treeBound?: SizeRule | undefined;
   /** The members that the reconfig txn `zxid` replaces, if they are known. The tree need not have them. */
   readonly membersBefore?: (zxid: number) => string | undefined;
 }
@@ -57,6 +61,8 @@ export interface Expected {
   readonly err: number;
   readonly path?: string;
 }
+
+type Part = MultiStep | (Request & { readonly op: "setACL" });
 
 const SUCCESS: Expected = { err: Code.OK };
 /** Components must not be empty, `.` or `..`, or have characters that Java refuses (PathUtils.validatePath). */
@@ -77,7 +83,23 @@ class RequestModel {
     this.#rules = rules;
   }
 
-  expect(part: MultiStep | (Request & { readonly op: "setACL" })): Expected {
+  /** What the parts would add to the tree; undefined if one of them fails. */
+  growthOf(parts: readonly Part[]): Growth | undefined {
+    let [bytes, reserved] = [0, 0];
+    for (const part of parts) {
+      const before = part.op === "create" ? undefined : this.#view(part.path);
+      const { err, path = part.path } = this.expect(part);
+      if (err !== Code.OK) return undefined;
+      const after = this.#view(path);
+      const added = sizeOf(path, after) - sizeOf(path, before);
+      const isTransient = after?.ephemeral === true || (part.op === "create" && part.mode === "container");
+      bytes += added;
+      if (added > 0 && isTransient && sizeOf(path, after) <= SMALL_NODE_BYTES) reserved += added;
+    }
+    return { bytes, reserved, hasAcl: parts.some(({ op }) => op === "create" || op === "setACL") };
+  }
+
+  expect(part: Part): Expected {
     switch (part.op) {
       case "create":
         return this.#create(part);
@@ -211,6 +233,14 @@ export function explainWrite(
     return txn.type === OpCode[request.op] || txn.type === OpCode.error
       ? undefined
       : `is a ${opName(txn.type)} transaction`;
+  const parts = request.op === "multi" ? request.ops : [request];
+  const growth = rules.treeBound && new RequestModel(model, users, rules).growthOf(parts);
+  if (growth !== undefined) {
+    const results = txn.type === OpCode.multi ? txn.txns : [txn];
+    const isFull = results.some((one) => one.type === OpCode.error && one.err === Code.SYSTEMERROR);
+    const wrong = explainSize(model.nodes, growth, isFull, rules.treeBound!);
+    if (isFull || wrong !== undefined) return wrong;
+  }
   if (request.op !== "multi") return explainPart(request, txn as SubTxn, predictor.expect(request), users);
   if (txn.type !== OpCode.multi) return `is a ${opName(txn.type)} transaction`;
   return explainMulti(request.ops, txn.txns, predictor, users);
@@ -235,12 +265,7 @@ function explainMulti(
 }
 const ROLLED_BACK: Expected = { err: Code.RUNTIMEINCONSISTENCY };
 
-function explainPart(
-  request: MultiStep | (Request & { readonly op: "setACL" }),
-  txn: SubTxn,
-  expected: Expected,
-  users: readonly string[],
-): string | undefined {
+function explainPart(request: Part, txn: SubTxn, expected: Expected, users: readonly string[]): string | undefined {
   const err = txn.type === OpCode.error ? txn.err : Code.OK;
   if (err !== expected.err) return `returned ${codeName(err)}, expected ${codeName(expected.err)}`;
   if (txn.type === OpCode.error) return undefined;

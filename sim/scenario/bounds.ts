@@ -117,6 +117,13 @@ export function silenceLimitOf({ config, ensemble: { syncLimit = 5 } }: Scenario
   return tickOf(config) * (syncLimit + 1);
 }
 
+/** The most that the delays of a run under load may last together. The rest of each timeout is for the queues. */
+export function loadDelayOf(scenario: Scenario): Millis {
+  const { config, ensemble, clients } = scenario;
+  const shortest = Math.min(...clients.map((client) => grantedTimeoutOf(scenario, client)));
+  return Math.floor(Math.min((tickOf(config) * (ensemble.syncLimit ?? 5)) / 2, shortest / 4));
+}
+
 /** `initLimit` plus `syncLimit`, as a time. */
 export function timeoutsOf({ config, ensemble: { initLimit = 10, syncLimit = 5 } }: Scenario): Millis {
   return tickOf(config) * (initLimit + syncLimit);

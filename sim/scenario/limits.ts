@@ -42,8 +42,19 @@ export const LIMIT_MINIMA: Readonly<Record<LimitName, number>> = {
   lookupCacheBypasses: 1,
   diskRetryInterval: 5,
   diskProbeBytes: 32,
+  unparsedBytes: 32,
+  writesInFlightBytes: 1,
+  largeWriteBytes: 16,
+  writeArrivalTime: 1,
 };
 export const LIMIT_NAMES: readonly LimitName[] = Object.keys(LIMIT_MINIMA) as LimitName[];
+/** The limits on writes in flight, which only runs under load lower. */
+export const WRITE_LIMITS: readonly LimitName[] = [
+  "unparsedBytes",
+  "writesInFlightBytes",
+  "largeWriteBytes",
+  "writeArrivalTime",
+];
 /** The limits of send queues. The network's window is lowered to the least of them. */
 export const QUEUE_LIMITS: readonly LimitName[] = ["sendQueueHighBytes", "catchUpQueueBytes"];
 

@@ -76,8 +76,9 @@ export const PHASE_NAMES: readonly PhaseName[] = [
   "expiry",
   "idle",
   "answers",
+  "load",
 ];
-export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number] | "aftermath" | "answers";
+export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number] | "aftermath" | "answers" | "load";
 
 /** A run as data: servers, clients' steps and faults. Build one with {@link scenario}. See docs/simulator/scenarios.md. */
 export interface Scenario {
@@ -115,7 +116,7 @@ export interface Scenario {
   readonly expect?: readonly LeaderExpectation[];
   /** When all faults heal and the ensemble must start to recover. Default 3000. */
   readonly calmAt: Millis;
-  /** The optional phases that run after `calmAt`. Default: all except `quorum`, `aftermath` and `answers`. */
+  /** The optional phases that run after `calmAt`. Default: all except `quorum`, `aftermath`, `answers` and `load`. */
   readonly phases?: readonly PhaseName[];
   /** A permanent fault of the leader at the end of the run, after which the others must elect another. */
   readonly trouble?: TroubleName | EarlierTroubleName;

@@ -14,6 +14,7 @@ import type { EventExpectation } from "./expectations.ts";
 import { asksToWatch } from "../workload/watches.ts";
 
 /** Each client is a simulated host; the limit is that of `observers`. */
+const STANDALONE_PHASES = ["aftermath", "load"];
 const CLIENTS_MAX = 10_000;
 
 /** Problems that the schema cannot find, because they involve several fields. */
@@ -37,10 +38,10 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
   if (scenario.probes !== undefined && !allowsProbes(scenario))
     yield "probes: cannot be combined with connectionTokens, or with settings that refuse or delay clients";
   const isAlone = scenario.standalone === true;
-  if (isAlone && scenario.phases !== undefined && scenario.phases.join() !== "aftermath")
-    yield 'phases: a standalone server has none but "aftermath"';
+  if (isAlone && scenario.phases !== undefined && !STANDALONE_PHASES.includes(scenario.phases.join()))
+    yield 'phases: a standalone server has none but "aftermath" or "load"';
   const needsService = [
-    scenario.phases?.find((name) => name !== "quorum" && name !== "answers"),
+    scenario.phases?.find((name) => name !== "quorum" && name !== "answers" && name !== "load"),
     scenario.probes?.[0],
     scenario.trouble,
   ].some((one) => one !== undefined);

@@ -1,6 +1,6 @@
 /** Phase 0, the election. It only names a prospective leader, so no guarantee depends on these guards. */
 import { expects } from "./action.ts";
-import { isMoreRecent } from "./histories.ts";
+import { configIn, isMoreRecent } from "./histories.ts";
 import type { Config, LinkAction, Server, ServerAction, Zxid } from "./state.ts";
 import { newProcess } from "./state.ts";
 
@@ -71,15 +71,19 @@ export const elect: ServerAction<{ candidate: string; newest: Config }> = {
   effect: ({ server, candidate }) => void ([server.elected, server.designated, server.round] = [candidate, "", 0]),
 };
 
-/** A leader names its successor: with the commit of a reconfiguration, or for a restore. */
-export const designate: LinkAction<{ successor: string }> = {
+/**
+ * A leader names its successor: with the commit of a reconfiguration, or for a restore. A learner that lags may be sent
+ * the commit of the reconfiguration `zxid` after the leader has committed a later one, which then decides for the leader.
+ */
+export const designate: LinkAction<{ successor: string; zxid?: Zxid }> = {
   name: "Designate",
   guards: [
     expects("Z1", "a leader designates itself, or a voter of the committed configuration",
       ({ link, successor }, state) => successor === link.term.leader || state.config.voters.includes(successor)),
   ],
-  effect({ link, successor }, { servers }) {
-    servers.get(link.term.leader)!.designated = successor;
+  effect({ link, successor, zxid = Infinity }, state) {
+    const { leader, committed, config } = link.term;
+    if (zxid >= configIn(state, committed, config).version) state.servers.get(leader)!.designated = successor;
     if (link.learner.link === link) link.learner.designated = successor;
   },
 };

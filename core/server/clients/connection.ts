@@ -30,6 +30,8 @@ export const Hold = {
   turn: 32,
   /** The server is stopping. This hold never ends. */
   stop: 64,
+  /** Its next request is a write, which waits for room among the server's writes in flight. */
+  write: 128,
 } as const;
 
 export type LinkPhase =
@@ -42,6 +44,7 @@ export type LinkPhase =
 
 /** The operations that port.ts offers to the other files of this directory. */
 export interface ConnectionControl {
+  readonly connectionCount: number;
   /** Closes `link`. Its queued output is still sent, within a time limit if it has a session. */
   close(cx: Context, link: ClientLink, reason?: string): void;
   /** Clears one {@link Hold}, and parses the buffered input if none is left. */
@@ -72,6 +75,10 @@ export class ClientLink implements Origin {
   holds = 0;
   /** The host has been asked to stop reading it. */
   paused = false;
+  /** Its unparsed input, as the port has last counted it. */
+  unparsedBytes = 0;
+  /** The write at the head of its input has its share of the bound, or has lost it by arriving too slowly. */
+  nextWrite: "admitted" | "slow" | undefined = undefined;
   /** Requests without an answer, as flow control counts them: xid > 0. */
   outstanding = 0;
   /** Unanswered writes and syncs (barriers), and the reads behind them, in order of arrival. */

@@ -1,7 +1,7 @@
 /**
  * Bounds the requests that the server has taken and not answered (Java: ZooKeeperServer.shouldThrottle,
  * checkRequestSizeWhenReceivingMessage). A connection over a limit is held: its input is not parsed, and nothing of it
- * is lost or reordered. Only a large request can be refused.
+ * is lost or reordered. Only a large request can be refused. write-admission.ts bounds the bytes of writes.
  */
 import type { Context } from "../../actor.ts";
 import type { ServerConfig } from "../../config.ts";
@@ -9,14 +9,22 @@ import type { Limits } from "../../limits.ts";
 import type { Request } from "../../pipeline/request.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
 import type { Throttle } from "../../pipeline/throttle.ts";
+import { releaseWrite } from "../../pipeline/write-budget.ts";
+import { Code } from "../../protocol/codes.ts";
+import { WRITES } from "../../protocol/op-codes.ts";
 import type { Audit } from "../../verify.ts";
 import type { ClientLink, ConnectionControl } from "./connection.ts";
 import { Hold } from "./connection.ts";
+import type { WriteAdmission } from "./write-admission.ts";
+
+/** globalOutstandingLimit is divided among the connections, and into at least so many shares. */
+const SHARES_MIN = 16;
 
 export class FlowControl {
   readonly #config: ServerConfig;
   readonly #stats: ServerStats;
   readonly #connections: ConnectionControl;
+  readonly #writes: WriteAdmission;
   /** Invariant: an open connection is here exactly while it has `Hold.outstanding`. */
   readonly #heldBack = new Set<ClientLink>();
   readonly #largeRequests = new Map<Request, number>();
@@ -26,10 +34,11 @@ export class FlowControl {
   #limits!: Limits;
   #throttle: Throttle | undefined;
 
-  constructor(config: ServerConfig, stats: ServerStats, connections: ConnectionControl) {
+  constructor(config: ServerConfig, stats: ServerStats, connections: ConnectionControl, writes: WriteAdmission) {
     this.#config = config;
     this.#stats = stats;
     this.#connections = connections;
+    this.#writes = writes;
   }
 
   serve(limits: Limits, throttle: Throttle | undefined): void {
@@ -53,10 +62,10 @@ export class FlowControl {
   /** `request` no longer counts as in process. */
   finish(request: Request): void {
     this.#stats.inProcess--;
-    this.forgetLarge(request);
+    this.releaseBytes(request);
   }
 
-  // Large requests
+  // The bytes of requests
 
   admitLarge(size: number): boolean {
     const { largeRequestThreshold, largeRequestMaxBytes } = this.#config;
@@ -64,15 +73,17 @@ export class FlowControl {
     return this.#largeBytes + size <= largeRequestMaxBytes;
   }
 
-  /** A large request counts towards largeRequestMaxBytes while it is in the throttle or in process. */
-  noteLarge(request: Request, size: number): void {
+  /** A write counts towards its budget, and a large request towards largeRequestMaxBytes, in the throttle and in process. */
+  countBytes(request: Request, size: number): void {
+    if (WRITES.has(request.type) && request.refusal === Code.OK) this.#writes.charge(request, size);
     const { largeRequestThreshold } = this.#config;
     if (largeRequestThreshold < 0 || size <= largeRequestThreshold) return;
     this.#largeRequests.set(request, size);
     this.#largeBytes += size;
   }
 
-  forgetLarge(request: Request): void {
+  releaseBytes(request: Request): void {
+    releaseWrite(request);
     const size = this.#largeRequests.get(request);
     if (size === undefined) return;
     this.#largeRequests.delete(request);
@@ -114,8 +125,10 @@ export class FlowControl {
   #isOverLimit(link: ClientLink): boolean {
     const { parkedReplyBytes, queuedRequestBytes } = this.#limits;
     if (link.parkedBytes > parkedReplyBytes || link.queuedBytes > queuedRequestBytes) return true;
-    // A connection without an outstanding request may always send one, so other clients cannot starve it.
-    return link.outstanding > 0 && this.#inProcess > this.#config.globalOutstandingLimit;
+    const limit = this.#config.globalOutstandingLimit;
+    if (this.#inProcess <= limit) return false;
+    // A connection may always have its share of the limit outstanding, and one request, so others cannot starve it.
+    return link.outstanding >= Math.max(1, Math.floor(limit / Math.max(SHARES_MIN, this.#connections.connectionCount)));
   }
 
   get #inProcess(): number {

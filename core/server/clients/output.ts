@@ -26,15 +26,22 @@ export class ClientOutput {
   /** Connections whose backlog has grown in this turn. */
   readonly #grown = new Set<ClientLink>();
   readonly #onSent: (cx: Context, link: ClientLink) => void;
+  readonly #onAborted: (link: ClientLink) => void;
 
   /** `onSent` is called when the whole backlog of an open connection has gone to the socket. */
-  constructor(limits: Limits, replies: Replies, onSent: (cx: Context, link: ClientLink) => void) {
+  constructor(
+    limits: Limits,
+    replies: Replies,
+    onSent: (cx: Context, link: ClientLink) => void,
+    onAborted: (link: ClientLink) => void,
+  ) {
     this.#replies = replies;
     this.#turns = new RoundRobin(limits.turnWork);
     this.#queueBytes = limits.sendQueueHighBytes;
     this.#batchBytes = limits.replyBatchBytes;
     this.#limits = limits;
     this.#onSent = onSent;
+    this.#onAborted = onAborted;
   }
 
   /** Whether the send queue of `link` is so long that further output must wait. */
@@ -84,6 +91,7 @@ export class ClientOutput {
     this.#replies.flush(cx);
     this.forget(link);
     link.phase = "closing";
+    this.#onAborted(link);
     cx.close(link.conn, within);
   }
 

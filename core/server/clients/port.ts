@@ -1,7 +1,7 @@
 /**
  * The client port (Java: NIOServerCnxn): admission of connections, framing, four-letter words and flow control.
  * Sessions are in sessions.ts, requests in requests.ts and watch events in notifications.ts. turns.ts and output.ts
- * bound the work in one turn of the event loop.
+ * bound the work in one turn of the event loop, and write-admission.ts the bytes of writes.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import { isLoopback } from "../../auth/ip-addresses.ts";
@@ -36,6 +36,7 @@ import { ClientRequests, isRead } from "./requests.ts";
 import { ClientSessions } from "./sessions.ts";
 import { ClientTimeouts } from "./timeouts.ts";
 import { Turns } from "./turns.ts";
+import { WriteAdmission } from "./write-admission.ts";
 import { isWhitelisted } from "../monitoring/four-letter-words.ts";
 import type { Audit } from "../../verify.ts";
 
@@ -90,6 +91,7 @@ export class ClientPort implements ConnectionControl {
   readonly #notifications: ClientNotifications;
   readonly #output: ClientOutput;
   readonly #turns: Turns;
+  readonly #writes: WriteAdmission;
   readonly #timeouts: ClientTimeouts;
   readonly #leases: SessionLeases;
   #lastTurnAt: Millis = 0;
@@ -121,7 +123,13 @@ export class ClientPort implements ConnectionControl {
     this.#sessions = new ClientSessions(config, server, stats, replies, prng, this, this.#leases);
     this.#clientAuth = new ClientAuth(config.auth, auth, stats, replies, this);
     this.#turns = new Turns(limits);
-    this.#output = new ClientOutput(limits, replies, (cx, link) => this.#resume(cx, link, Hold.drain));
+    this.#writes = new WriteAdmission(limits, config.juteMaxBuffer, stats, this);
+    this.#output = new ClientOutput(
+      limits,
+      replies,
+      (cx, link) => this.#resume(cx, link, Hold.drain),
+      (link) => this.#dropInput(link),
+    );
     this.#timeouts = new ClientTimeouts(config, this.#output, bugs);
     this.#requests = new ClientRequests(
       config,
@@ -132,6 +140,7 @@ export class ClientPort implements ConnectionControl {
       this.#sessions,
       this,
       this.#turns,
+      this.#writes,
     );
     this.#notifications =
       plantedNotifications(bugs, replies, stats, this.#output, limits) ??
@@ -170,6 +179,7 @@ export class ClientPort implements ConnectionControl {
       this.close(cx, link);
       link.parked.clear();
     }
+    this.#writes.reset();
     this.#sessions.unserve();
     this.#leases.unserve();
     this.#state = this.#timeouts.sessions = undefined;
@@ -177,6 +187,10 @@ export class ClientPort implements ConnectionControl {
 
   get connectionCount(): number {
     return this.#links.size;
+  }
+  /** The connections whose next write waits for room. */
+  get waitingWriters(): number {
+    return this.#writes.waiting;
   }
   /** The drop rate of the connection throttle. Valid while the server serves. */
   get dropProbability(): number {
@@ -236,17 +250,26 @@ export class ClientPort implements ConnectionControl {
     this.#parse(cx, link);
     link.frames.keep();
     this.applyBackpressure(cx, link);
-    if (link.holds !== 0 && link.frames.buffered > this.#limits.heldInputBytes) {
-      this.#limits.crossed?.("heldInputBytes");
-      this.#pause(cx, link);
-    }
+    this.#boundInput(cx, link);
+  }
+
+  /** Stops reading a held connection that has enough input. A write that waits for room is left in the network. */
+  #boundInput(cx: Context, link: ClientLink): void {
+    this.#writes.countInput(link);
+    if (link.holds === 0 || link.frames.buffered === 0) return;
+    if (link.frames.buffered > this.#limits.heldInputBytes) this.#limits.crossed?.("heldInputBytes");
+    else if (this.#writes.hasMuchInput) this.#limits.crossed?.("unparsedBytes");
+    else if (!link.isHeldFor(Hold.write)) return;
+    link.frames.shrink();
+    this.#pause(cx, link);
   }
 
   #pause(cx: Context, link: ClientLink): void {
+    // It may have been paused during its handshake, when it had no session to renew.
+    this.#timeouts.onPaused(cx, link);
     if (link.paused) return;
     link.paused = true;
     cx.pause(link.conn);
-    this.#timeouts.onPaused(cx, link);
   }
 
   onDrained(cx: Context, conn: ConnId): void {
@@ -277,7 +300,7 @@ export class ClientPort implements ConnectionControl {
     }
     link.closed = true;
     this.#clientAuth.forget(link);
-    link.frames.clear();
+    this.#dropInput(link);
     this.#links.delete(conn);
     this.#sessions.forget(link);
     const host = hostOf(link.remote);
@@ -301,6 +324,7 @@ export class ClientPort implements ConnectionControl {
       this.#output.deadline(),
       this.#sessions.deadline(),
       this.#requests.deadline(),
+      this.#writes.deadline(),
       this.#clientAuth.deadline(),
     );
   }
@@ -328,10 +352,15 @@ export class ClientPort implements ConnectionControl {
     if (reason !== undefined && link.phase === "open") cx.facts.droppedClient?.(formatSession(link.session), reason);
     const within = this.#leases.graceOf(cx, link);
     link.phase = "closing";
-    link.frames.clear();
+    this.#dropInput(link);
     this.#timeouts.idle.remove(link);
     if (within === undefined) this.#output.close(cx, link);
     else this.#output.closeWithin(cx, link, within);
+  }
+
+  #dropInput(link: ClientLink): void {
+    link.frames.clear();
+    this.#writes.forget(link);
   }
 
   #refuse(cx: Context, conn: ConnId, why: Readonly<Record<string, unknown>>): void {
@@ -348,6 +377,7 @@ export class ClientPort implements ConnectionControl {
     if (link.phase === "open") this.#timeouts.idle.touch(link, cx.now + link.timeout);
     else if (link.phase === "greeting" && (link.holds !== 0 || this.#tookWord(cx, link))) return;
     while (link.holds === 0 && link.phase !== "closing") {
+      if (link.phase === "open" && !this.#writes.admits(cx, link)) break;
       const status = link.frames.next();
       if (status === "partial") break;
       if (status === "malformed") {
@@ -366,6 +396,7 @@ export class ClientPort implements ConnectionControl {
         link.frames.at = start - LENGTH_BYTES;
         break;
       }
+      this.#writes.onParsed(link, end - start);
       this.#stats.packetsReceived++;
       link.packetsReceived++;
       this.#reader.reset(bytes, start, end);
@@ -436,7 +467,7 @@ export class ClientPort implements ConnectionControl {
       return this.close(cx, link);
     }
     link.phase = "closing";
-    link.frames.clear();
+    this.#dropInput(link);
     this.#output.stream(cx, link, answer);
   }
 
@@ -455,6 +486,7 @@ export class ClientPort implements ConnectionControl {
     if (link.holds !== 0 || link.closed || link.phase === "closing") return;
     this.#parse(cx, link);
     link.frames.keep();
+    this.#boundInput(cx, link);
     if (link.holds === 0 && link.paused) {
       link.paused = false;
       this.#timeouts.onResumed(link);
@@ -511,7 +543,7 @@ export class ClientPort implements ConnectionControl {
     this.#clientAuth.verify(audit, links);
     this.#sessions.verify(audit, links, inFlight);
     // The requests that outlast the serving are no longer counted.
-    this.#requests.verify(audit, links, this.#state === undefined ? [] : inFlight.requests);
+    this.#requests.verify(audit, links, this.#state === undefined ? [] : inFlight.requests, inFlight.unsynced);
     this.#output.verify(audit, links);
     this.#turns.verify(audit, links);
     this.#timeouts.verify(audit, links);

@@ -99,7 +99,7 @@ export class RequestQueues {
       request.replyBytes = Math.max(this.#estimate(request), request.type === OpCode.getData ? link.largestWrite : 0);
       link.parkedBytes += request.replyBytes;
     }
-    this.#flow.noteLarge(request, size);
+    this.#flow.countBytes(request, size);
     // The client may have stopped reading while the request was in the throttle.
     if ((link.holds & NO_REPLIES) !== 0) this.answerParked(cx, link);
   }
@@ -107,7 +107,7 @@ export class RequestQueues {
   /** Answers `request` with the error `err`, after the earlier requests of its connection. */
   refuse(cx: Context, request: Request, err: number): void {
     invariant(err !== Code.OK, "a refusal has an error code");
-    this.#flow.forgetLarge(request);
+    this.#flow.releaseBytes(request);
     const link = request.origin as ClientLink;
     setQueued(link, request, 0);
     // The request has had no effect, and the connection takes no more replies.

@@ -31,6 +31,7 @@ import { RequestQueues } from "./request-queues.ts";
 import type { ClientSessions } from "./sessions.ts";
 import type { Turns } from "./turns.ts";
 import { workOf } from "./turns.ts";
+import type { WriteAdmission } from "./write-admission.ts";
 import type { Audit } from "../../verify.ts";
 
 /** The zxid of a reply to an unknown opcode (Java: UnimplementedRequestProcessor). */
@@ -46,6 +47,7 @@ export class ClientRequests implements ThrottleSink {
   readonly #sessions: ClientSessions;
   readonly #connections: ConnectionControl;
   readonly #turns: Turns;
+  readonly #writes: WriteAdmission;
   readonly #flow: FlowControl;
   readonly #queues: RequestQueues;
   /** The longest field that a body may declare. */
@@ -68,6 +70,7 @@ export class ClientRequests implements ThrottleSink {
     sessions: ClientSessions,
     connections: ConnectionControl,
     turns: Turns,
+    writes: WriteAdmission,
   ) {
     this.#config = config;
     this.#auth = auth;
@@ -76,8 +79,9 @@ export class ClientRequests implements ThrottleSink {
     this.#sessions = sessions;
     this.#connections = connections;
     this.#turns = turns;
+    this.#writes = writes;
     this.#lengthMax = Math.min(config.juteMaxBuffer + config.juteMaxBufferExtra, 0x7fff_ffff);
-    this.#flow = new FlowControl(config, stats, connections);
+    this.#flow = new FlowControl(config, stats, connections, writes);
     this.#queues = new RequestQueues(server, stats, replies, sessions, connections, turns, this.#flow, this.#lengthMax);
   }
 
@@ -164,7 +168,7 @@ export class ClientRequests implements ThrottleSink {
       // Reads pass through the throttle too, or they would overtake their connection's writes.
       if (xid > 0) link.outstanding++;
       const request = this.#copyRequest(cx, link, xid, type, reader);
-      this.#flow.noteLarge(request, size);
+      this.#flow.countBytes(request, size);
       setQueued(link, request, REQUEST_WORK + size);
       this.#throttle.push(cx, request);
     } else if (this.#reads.isSliced(type, reader.remaining)) {
@@ -257,6 +261,7 @@ export class ClientRequests implements ThrottleSink {
   /** After requests have left the pipeline. */
   resumeHeld(cx: Context): void {
     this.#throttle?.pump(cx);
+    this.#writes.resume(cx);
     this.#flow.resumeHeld(cx);
   }
 
@@ -264,7 +269,7 @@ export class ClientRequests implements ThrottleSink {
 
   /** Routes a request that leaves the throttle. Its bytes stop counting, and count again if it is queued. */
   admit(cx: Context, request: Request): void {
-    this.#flow.forgetLarge(request);
+    this.#flow.releaseBytes(request);
     const link = request.origin as ClientLink;
     setQueued(link, request, 0);
     // The request has had no effect, and its client treats the outcome as unknown, so it can be dropped.
@@ -290,7 +295,7 @@ export class ClientRequests implements ThrottleSink {
 
   dropStale(cx: Context, request: Request): void {
     this.#stats.count("stale_requests_dropped");
-    this.#flow.forgetLarge(request);
+    this.#flow.releaseBytes(request);
     const link = request.origin as ClientLink;
     if (!link.closed) this.#connections.close(cx, link, "a stale request was dropped");
   }
@@ -300,9 +305,11 @@ export class ClientRequests implements ThrottleSink {
   }
 
   /** `pipeline` has the requests that the server has taken and not answered. */
-  verify(audit: Audit, links: ReadonlySet<ClientLink>, pipeline: readonly Request[]): void {
+  verify(audit: Audit, links: ReadonlySet<ClientLink>, pipeline: readonly Request[], unsynced: Request[]): void {
     if (this.#server.serving) this.#reads.verify(audit);
-    this.#queues.verify(audit, links, pipeline, this.#throttle?.verify(audit) ?? []);
+    const throttled = this.#throttle?.verify(audit) ?? [];
+    this.#queues.verify(audit, links, pipeline, throttled);
+    this.#writes.verify(audit, links, { requests: [...pipeline, ...throttled], unsynced });
   }
 }
 

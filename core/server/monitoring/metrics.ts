@@ -8,6 +8,8 @@ import type { OpCode } from "../../protocol/op-codes.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
 import { quantile, Summary } from "../../pipeline/summary.ts";
+import type { TreeBytes } from "../../pipeline/tree-bound.ts";
+import { treeBoundsOf } from "../../pipeline/tree-bound.ts";
 import type { LearnerDescription } from "../../zab/role.ts";
 import type { ServerMode } from "../clients/port.ts";
 import type { ServerStatus } from "./monitor.ts";
@@ -41,6 +43,12 @@ function volumeGauge(volume: "snapshot" | "log", amount: "free" | "size", help: 
     `${help} (not in Apache)`,
     ({ config }) => config.description.volumes?.()?.[volume][amount],
   );
+}
+function boundGauge(name: string, help: string, kind: keyof TreeBytes): Metric {
+  return steadyGauge(name, `${help} (not in Apache)`, ({ config }) => {
+    const bound = treeBoundsOf(config)[kind];
+    return bound === Infinity ? undefined : bound;
+  });
 }
 function leaderGauge(name: string, help: string, read: ReadServing): Metric {
   return gauge(name, `${help} (leader only)`, (state, status, now) =>
@@ -112,6 +120,11 @@ export const METRICS: readonly Metric[] = [
     "bytes of watches, requests and output of the largest connection (not in Apache)",
     (_, { port }) => port.memoryByConnection().reduce((most, bytes) => Math.max(most, bytes), 0),
   ),
+  gauge(
+    "waiting_writers",
+    "connections whose next write waits for room among the writes in flight (not in Apache)",
+    (_, { port }) => port.waitingWriters,
+  ),
   gauge("ephemerals_count", "ephemeral nodes", ({ tree }) => tree.ephemeralCount),
   gauge("approximate_data_size", "bytes of paths and data", ({ tree }) => tree.approximateDataSize),
   gauge("sequence_counter_max", "highest sequence counter of a parent, or 0 below 2^20 (not in Apache)", ({ tree }) =>
@@ -139,6 +152,11 @@ export const METRICS: readonly Metric[] = [
     ({ id, observer, synced }, { view }) => synced && !observer && !view!.current.isVoter(id),
   ),
   learners("synced_observers", "observers in sync", ({ observer, synced }) => synced && observer),
+  learners(
+    "lagging_learners",
+    "learners whose send queue was full, and that are catching up (not in Apache)",
+    ({ lags }) => lags,
+  ),
   leaderGauge(
     "pending_syncs",
     "sync requests that wait for a commit or a quorum",
@@ -195,7 +213,14 @@ export const METRICS: readonly Metric[] = [
     "the limit on memory that the process would reach first (not in Apache)",
     ({ config }) => config.description.memory?.()?.limit,
   ),
-  steadyGauge("tree_copy_bytes", "estimated memory of a backup's copy of the tree (not in Apache)", treeCopyBytes),
+  steadyGauge(
+    "tree_copy_bytes",
+    "estimated memory of the tree, and so of a backup's copy of it (not in Apache)",
+    treeCopyBytes,
+  ),
+  boundGauge("tree_limit_bytes", "the size at which the tree stops growing while this server leads", "tree"),
+  gauge("acl_bytes", "estimated JavaScript heap of the tree's ACLs (not in Apache)", ({ tree }) => tree.aclBytes),
+  boundGauge("acl_limit_bytes", "the size at which the ACLs stop growing while this server leads", "acls"),
   steadyGauge(
     "heap_used_bytes",
     "JavaScript heap in use, without the young generation (not in Apache)",
@@ -231,6 +256,12 @@ export const METRICS: readonly Metric[] = [
   counter("learner_commit_received_count", "commits received", ({ stats }) => stats.totals.commitsReceived),
   counter("diff_count", "learners synced from the log"),
   counter("snap_count", "learners synced with a snapshot"),
+  counter(
+    "learners_dropped_count",
+    "synchronized learners that this server has disconnected as leader (not in Apache)",
+  ),
+  counter("write_waits_count", "writes that waited for room, here or as a learner's at this leader (not in Apache)"),
+  counter("tree_growth_refused_count", "writes refused because the tree is full (not in Apache)"),
   counter("revalidate_count", "sessions revalidated for learners"),
   counter("connection_request_count", "connect requests"),
   counter("connection_revalidate_count", "connect requests that resume a session"),

@@ -29,8 +29,6 @@ export interface Resource {
 const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
 /** A fifth of a large volume is still ample. */
 const AMPLE_DISK_BYTES = 10 * 2 ** 30;
-/** What a node takes beside its path and data, rounded up. */
-const NODE_BYTES = 250;
 const LINES_MAX = 10;
 
 export const RESOURCES: readonly Resource[] = [
@@ -141,7 +139,7 @@ export const RESOURCES: readonly Resource[] = [
 
 /** An estimate of the memory that a backup or a restore adds. */
 export function treeCopyBytes({ state }: ServerStatus): number {
-  return state === undefined ? 0 : state.tree.approximateDataSize + NODE_BYTES * state.tree.nodeCount;
+  return state?.tree.memoryBytes ?? 0;
 }
 
 export function epochsLeft({ acceptedEpoch, state }: ServerStatus): number {

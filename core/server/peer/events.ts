@@ -132,9 +132,9 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
     life.election.onDeadline(cx);
     if (life.active !== undefined && life.active.role.deadline() <= cx.now) life.active.role.onDeadline(cx);
     if (life.active?.kind === "serving") {
-      const { roleState } = life.active;
+      const { role, roleState } = life.active;
       roleState.expire(cx);
-      roleState.snapshots.onDeadline(cx, life.files.restored);
+      roleState.snapshots.onDeadline(cx, life.files.restored, role.logNeededAfter);
     }
     if (!life.isStopping) this.#port.onDeadline(cx);
     if (cx.now >= life.readOnlyAt) life.serveReadOnly(cx);

@@ -153,7 +153,7 @@ export class Peer implements Actor, PortServer {
 
   /** @internal */
   verify(audit: Audit): void {
-    const inFlight: InFlight = { requests: [], revalidations: [] };
+    const inFlight: InFlight = { requests: [], unsynced: [], revalidations: [] };
     this.#events.verify(audit, inFlight);
     this.#parts.verify(audit, inFlight);
   }

@@ -91,6 +91,13 @@ export class TxnLogReader {
     this.wantedLength = this.#chunk;
   }
 
+  /** Before the first read: begins with `length` bytes at `offset`, where the entry of `firstZxid` is. */
+  seek(offset: number, length: number): void {
+    this.#inHeader = false;
+    this.wantedOffset = offset;
+    this.wantedLength = length;
+  }
+
   /** Bytes of the file from {@link wantedOffset} on; `endOfFile` when there are none behind them. */
   feed(bytes: Uint8Array, endOfFile: boolean): void {
     this.bytes = bytes;

@@ -15,12 +15,14 @@ import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import { invariant } from "../../invariant.ts";
 import { Writer } from "../../jute/writer.ts";
+import { LOG_CHUNK_BYTES } from "../../limits.ts";
 import type { Bugs } from "../../mutants.ts";
 import { NO_BUGS } from "../../mutants.ts";
 import { LOG_DIRECTORY, displayName, logFileName } from "../disk/files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES, logHeader } from "../disk/formats.ts";
 import type { Entries } from "./held-entries.ts";
 import { HeldEntries } from "./held-entries.ts";
+import { LogIndex } from "./log-index.ts";
 import { makeMarks, markName } from "../member/history-marks.ts";
 import { StagedLog, TEMPORARY_LOG } from "./staged-log.ts";
 import { timeIn, TimeRange, UNSYNCED_BYTES_MAX } from "./unsynced-bounds.ts";
@@ -56,6 +58,7 @@ const SUFFIX = Uint8Array.of(ENTRY_END);
 type Activity = "idle" | "syncing" | "marking" | "cutting" | "settling-cut" | StagedLog;
 
 export class TxnLog {
+  readonly index: LogIndex;
   readonly #config: TxnLogConfig;
   /** Those that {@link markNext} has begun since the last roll. */
   #extraFiles = 0;
@@ -107,6 +110,7 @@ export class TxnLog {
 
   /** `lastZxid` is where recovery ended. Existing files are never appended to. */
   constructor(config: TxnLogConfig, lastZxid: Zxid, bugs: Bugs = NO_BUGS) {
+    this.index = new LogIndex(config.limits?.logChunkBytes ?? LOG_CHUNK_BYTES);
     this.#config = config;
     this.#bugs = bugs;
     this.#unsyncedBytesMax = config.forceSync === false ? Infinity : UNSYNCED_BYTES_MAX - FILE_HEADER_BYTES;
@@ -129,6 +133,10 @@ export class TxnLog {
   /** A sync, or {@link abandonTail}, is under way. Appending is allowed during a sync. */
   get syncing(): boolean {
     return this.#activity !== "idle";
+  }
+  /** When the sync that is under way began; Infinity if there is none. */
+  get syncingSince(): Millis {
+    return this.syncing ? this.#syncStarted : Infinity;
   }
   /** Something was appended that the last sync does not cover. */
   get unsynced(): boolean {
@@ -172,6 +180,7 @@ export class TxnLog {
       this.#filedZxid = zxid;
       this.#laterTimes.add(time);
       const file = this.#advance(cx, total);
+      this.index.add(file, zxid, zxid, total, this.#position);
       cx.append(file, prefixOf(payload, start, end));
       cx.append(file, payload, start, end);
       cx.append(file, SUFFIX);
@@ -371,7 +380,9 @@ export class TxnLog {
     return this.#file;
   }
 
+  /** The file was cut or written again, so its entries may have moved. */
   #leaveFile(): void {
+    this.index.clear();
     this.#file = undefined;
     this.#position = this.#durablePosition = 0;
     this.#syncingTimes.clear();
@@ -402,6 +413,7 @@ export class TxnLog {
   }
 
   #onFiled(entries: Entries): void {
+    this.index.add(this.#file!, entries.first, entries.last, entries.bytes.length, this.#position);
     this.#rolled = this.#held.remove(entries);
     this.#filedZxid = entries.last;
   }

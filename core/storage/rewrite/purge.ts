@@ -31,6 +31,8 @@ export const RETAINED_MIN = 3;
 export interface PurgeOptions {
   /** The zxid of a snapshot that the caller has just loaded. Without it, checksums are read to find an intact one. */
   readonly loaded?: Zxid;
+  /** The txns after this one stay in the logs. */
+  readonly neededAfter?: Zxid | undefined;
   /** Once it is true, the purge ends before its next step. */
   readonly isAbandoned?: () => boolean;
   /** As {@link ServerConfig.keptSizeLimit}. Without it, no kept file is removed. */
@@ -106,7 +108,7 @@ function* removeObsolete(
   const intact = options.loaded ?? (yield* newestIntact(io, files.snapshots, options));
   if (options.isAbandoned?.() === true) return;
   if (intact === undefined) throw new StorageError("no snapshot is intact");
-  const { snapshots, logs } = olderThan(files, Math.min(oldest, intact) as Zxid);
+  const { snapshots, logs } = olderThan(files, Math.min(oldest, intact, options.neededAfter ?? Infinity) as Zxid);
   invariant(snapshots.length < files.snapshots.length, "a purge leaves a snapshot");
   // A killed process may have left a retained snapshot whose name is not durable, or a removal of a log that is not.
   // Without logs, their directory may be missing.

@@ -4,13 +4,14 @@
  * ProposalRequestProcessor, AckRequestProcessor, CommitProcessor). The txns come from the pipeline's prepare stage.
  *
  * The leader acknowledges a txn like any follower, when it is durable in its own log. A quorum need not include
- * the leader, so a txn may be committed and applied here before it is durable here.
+ * the leader, so a txn may be committed and applied here before it is durable here. A write counts against its budget
+ * until it is both, so a slow disk here makes the writers wait.
  *
  * Invariant: begin <= lastCommitted <= lastProposed. The tree is at lastCommitted, and the outstanding proposals are
  * exactly the zxids after it, up to lastProposed.
  */
 import type { Context, DiskOp, DiskOutcome, Millis, ServerMark } from "../../actor.ts";
-import { ZXID_COUNTER_MAX, ZXID_ZERO, counterOf } from "../../base/zxid.ts";
+import { ZXID_COUNTER_MAX, counterOf } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../../exit-codes.ts";
 import { invariant } from "../../invariant.ts";
@@ -20,6 +21,7 @@ import type { LogSink } from "../../pipeline/log-and-sync.ts";
 import { PrepareStage } from "../../pipeline/prepare.ts";
 import type { TxnSink } from "../../pipeline/prepare.ts";
 import type { InFlight, Request } from "../../pipeline/request.ts";
+import { holdWrite, releaseWrite } from "../../pipeline/write-budget.ts";
 import { plantedProposals } from "../../planted/zab-proposals.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
@@ -51,11 +53,7 @@ export class Broadcast implements TxnSink, LogSink {
   #lastProposed: Zxid;
   #lastCommitted: Zxid;
   #ending: Ending | undefined;
-  /** Bytes in the leader's log that are not durable yet: those up to {@link #backlogMark}, and those after it. */
-  #backlogBefore = 0;
-  #backlogSince = 0;
-  #backlogMark: Zxid = ZXID_ZERO;
-  /** Something was committed in this event. */
+  /** Something was committed in this event, or has become durable here. */
   #released = false;
 
   /** The tree is at the zxid the epoch begins with: the first txn gets the next one. */
@@ -77,6 +75,7 @@ export class Broadcast implements TxnSink, LogSink {
     // Not zero: a learner that is synchronized before the first txn must not look as if it were ahead (ZOOKEEPER-1319).
     this.#lastProposed = this.begin;
     this.#lastCommitted = this.begin;
+    table.beginBroadcast(host, this);
   }
 
   get lastProposed(): Zxid {
@@ -121,26 +120,8 @@ export class Broadcast implements TxnSink, LogSink {
 
     // PROPOSAL need not wait for the local disk, because the leader counts itself only in onLogged.
     this.#table.propose(cx, zxid, payload);
-    this.#boundBacklog(zxid, payload.length);
+    holdWrite(request);
     this.#log.logTxn(cx, request, payload);
-  }
-
-  /**
-   * Followers can commit without the leader's disk, so its backlog could grow without bound. The leader steps down when
-   * that exceeds the limit for a learner's queue. It is counted in two parts, and the older is dropped once durable.
-   */
-  #boundBacklog(zxid: Zxid, length: number): void {
-    if (this.#log.waiting === 0) {
-      this.#backlogBefore = this.#backlogSince = 0;
-    } else if (this.#host.log.durableZxid >= this.#backlogMark) {
-      this.#backlogBefore = this.#backlogSince;
-      this.#backlogSince = 0;
-      this.#backlogMark = zxid;
-    }
-    this.#backlogSince += length;
-    if (this.#backlogBefore + this.#backlogSince <= this.#host.ensemble.learnerQueueBytes) return;
-    this.#host.state.limits.crossed?.("learnerQueueBytes");
-    this.#ending ??= { kind: "leave", reason: "the leader's own disk is too far behind" };
   }
 
   /** From this proposal until its commit, every proposal needs a quorum of both configurations. */
@@ -177,6 +158,8 @@ export class Broadcast implements TxnSink, LogSink {
   /** The leader's own ACK. */
   onLogged(cx: Context, request: Request): void {
     invariant(request.zxid <= this.#lastProposed, "a leader logs only what it has proposed");
+    releaseWrite(request);
+    this.#released ||= request.zxid <= this.#lastCommitted;
     this.acknowledge(cx, this.#host.myId, request.zxid);
   }
   onSnapshotDue(cx: Context): void {
@@ -217,6 +200,8 @@ export class Broadcast implements TxnSink, LogSink {
     // the pending change only after the tree has it.
     this.#host.apply(cx, proposal);
     this.prepare.pending.applied(zxid);
+    // The client port releases the writes of this server's own clients.
+    if (request.origin === undefined) releaseWrite(request);
 
     // The learners get the commit before the answer to any sync that waited for it.
     if (request.txn!.type === OpCode.reconfig) this.#activate(cx, proposal);
@@ -249,7 +234,7 @@ export class Broadcast implements TxnSink, LogSink {
 
   // Events
 
-  /** Whether something was committed since the last call. */
+  /** Whether a write has left the pipeline since the last call. */
   takeReleased(): boolean {
     const released = this.#released;
     this.#released = false;
@@ -282,7 +267,7 @@ export class Broadcast implements TxnSink, LogSink {
     audit.equal("the last proposed zxid", this.#lastProposed, this.#lastCommitted + proposed.length);
     audit.holds(!this.#released, "held connections are released in the event of a commit");
     this.prepare.verify(audit, proposed);
-    this.#log.verify(audit);
+    for (const request of this.#log.verify(audit)) inFlight.unsynced.push(request);
     for (const request of proposed) inFlight.requests.push(request);
     this.barriers.verify(audit, connected, inFlight);
   }

@@ -118,6 +118,11 @@ export class Leader implements Role, LearnerEvents {
     return this.#ending !== undefined || this.#broadcast?.ending !== undefined;
   }
 
+  get logNeededAfter(): Zxid | undefined {
+    const { lagging } = this.#learners.table;
+    return lagging.length === 0 ? undefined : (Math.min(...lagging.map(({ feed }) => feed!.sent)) as Zxid);
+  }
+
   get isInstalling(): boolean {
     return this.install !== undefined;
   }
@@ -218,7 +223,10 @@ export class Leader implements Role, LearnerEvents {
   flush(cx: Context): void {
     if (this.#phase === "ended") return;
     // Resumed connections may submit more writes, so they go before the packets are sent.
-    while (this.#broadcast?.takeReleased() || this.#broadcast?.barriers.confirm(cx)) this.#host.released(cx);
+    while (this.#broadcast?.takeReleased() || this.#broadcast?.barriers.confirm(cx)) {
+      this.#learners.onReleased(cx);
+      this.#host.released(cx);
+    }
     // Every client reconnects after the election, and is then issued the other kind of password.
     if (this.#phase === "established" && this.#host.passwords.isOutdated && !this.#host.view.pending && !this.isEnding)
       this.#end("the session passwords change between public and secret ones", "passwordsOutdated");
@@ -235,12 +243,11 @@ export class Leader implements Role, LearnerEvents {
     // A client that was answered in this event still gets the answer.
     this.#host.replies.flush(cx);
     if (ending.kind === "leave" && ending.mark !== undefined) cx.facts.mark?.(ending.mark);
+    if (ending.kind === "leave") return this.#host.leave(cx, ending.reason);
+    if (ending.kind === "handover") this.#learners.announceHandover(cx, ending.designated);
+    this.#learners.flush(cx, true);
     if (ending.kind === "reconfig") this.#host.leaveForConfig(cx, ending.designated);
-    else if (ending.kind === "leave") this.#host.leave(cx, ending.reason);
-    else {
-      this.#learners.announceHandover(cx, ending.designated);
-      this.#host.handOver(cx, ending.designated);
-    }
+    else this.#host.handOver(cx, ending.designated);
   }
 
   // Handing over, for a restore
@@ -509,9 +516,15 @@ export class Leader implements Role, LearnerEvents {
     this.#installProgress = progress;
     this.#learners.onPingTime(cx, this.#broadcast?.lastProposed ?? this.#host.state.tree.lastProcessedZxid);
 
-    // Once in a tick the leader checks its quorum. Before it is established, the phase's timeout does that.
-    if (this.#phase !== "established" || this.#pings % 2 !== 0) return;
-    const { view, myId, ensemble, state } = this.#host;
+    // Before the leader is established, the phase's timeout checks its disk and its quorum.
+    if (this.#phase !== "established") return;
+    const { view, myId, ensemble, state, log } = this.#host;
+    // A busy disk finishes each sync, and only makes the writers wait.
+    if (cx.now - log.syncingSince > this.#ticks(ensemble.syncLimit))
+      return this.#end("a sync of the leader's own log has outlasted syncLimit", "logSyncHung");
+
+    // Once in a tick the leader checks its quorum.
+    if (this.#pings % 2 !== 0) return;
     // Ended sessions are kept for twice syncLimit: a learner's late requests arrive within syncLimit, or it is dropped.
     if (ensemble.localSessionsEnabled && this.#pings % (4 * ensemble.syncLimit) === 0) state.sessions.ended.turn();
     if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end(QUORUM_LOST, "quorumLost");
@@ -575,7 +588,6 @@ export class Leader implements Role, LearnerEvents {
       this.#phase !== "accepting" || this.#host.epochs.isWriting,
       "a leader that accepts its epoch writes it",
     );
-    table.verify(audit);
     const connected = [this.#host.myId, ...table.links.filter(({ isLive }) => isLive).map(({ id }) => id)];
     this.#newLeaderAcks?.verify(audit);
     audit.holds(
@@ -583,6 +595,7 @@ export class Leader implements Role, LearnerEvents {
       "only connected servers count for NEWLEADER",
     );
     this.#broadcast?.verify(audit, connected, inFlight);
+    this.#learners.verify(audit, [...inFlight.requests, ...inFlight.unsynced]);
   }
 }
 

@@ -11,7 +11,8 @@ import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO, counterOf, epochOf, packZxid } from "../../base/zxid.ts";
 import { encodeUtf8 } from "../../jute/utf8.ts";
 import { Writer } from "../../jute/writer.ts";
-import { EARLY_LEARNERS_MAX } from "../../limits.ts";
+import { EARLY_LEARNERS_MAX, learnerSendBytesOf } from "../../limits.ts";
+import type { Request } from "../../pipeline/request.ts";
 import type { LateTxns } from "../../planted/zab-catch-up.ts";
 import { plantedLateTxns } from "../../planted/zab-catch-up.ts";
 import { plantedRequests } from "../../planted/zab-requests.ts";
@@ -39,6 +40,7 @@ import type { LearnerDescription, RoleHost } from "../role.ts";
 import { invariant } from "../../invariant.ts";
 import { isTlsRecord, USES_TLS } from "../../quorum/contacts.ts";
 import type { RefusalKind } from "../../quorum/contacts.ts";
+import type { Audit } from "../../verify.ts";
 
 /** The leader's callbacks for its learners' packets. */
 export interface LearnerEvents {
@@ -73,7 +75,8 @@ export class Learners {
     this.#host = host;
     this.#leader = leader;
     this.#plantedLateTxns = plantedLateTxns(host);
-    this.table = new LearnerTable(host.ensemble.learnerQueueBytes, host.state.limits);
+    const { limits } = host.state;
+    this.table = new LearnerTable(learnerSendBytesOf(limits, host.ensemble.learnerQueueBytes), limits);
     this.passwords = new PasswordSharing(host, this.table);
   }
 
@@ -154,6 +157,7 @@ export class Learners {
     if (link.state === "closed") return;
     cx.facts.log("warn", "closing a learner's connection", { learner: link.id, remote: link.remote, why });
     if (link.id >= 0) cx.facts.droppedLearner?.(link.id, why);
+    if (link.state === "synced") this.#host.state.stats.count("learners_dropped_count");
     this.#onLeaving(link);
     this.#close(cx, link);
   }
@@ -176,6 +180,7 @@ export class Learners {
 
   #onLeaving(link: LearnerLink): void {
     this.#stopCatchUp(link);
+    this.#requests?.forget(link);
     // If this server later starts without its logs, the mark keeps that voter's copy from passing for the best one.
     const wasVoting = !link.observer && (link.state === "forwarding" || link.state === "synced");
     if (wasVoting && this.#host.repair.marksLogEnds === true) this.#host.log.markNext();
@@ -245,6 +250,7 @@ export class Learners {
   onDrained(cx: Context, conn: ConnId): boolean {
     const link = this.table.find(conn);
     if (link === undefined) return false;
+    if (link.feed !== undefined) link.feed.isBlocked = false;
     if (link.catchUp === undefined) return true;
     this.#extendWait(cx, link);
     link.catchUp.onDrained(cx);
@@ -267,33 +273,49 @@ export class Learners {
     }
   }
 
-  flush(cx: Context): void {
+  /** Writes have left the pipeline, so those that learners have forwarded since may follow. */
+  onReleased(cx: Context): void {
+    if (!this.#leader.isEnding) this.#requests?.resume(cx, (link, problem) => this.#refuse(cx, link, "join", problem));
+  }
+
+  /** `isLast`: the role ends, and the learners that lag must still learn of the next leader. */
+  flush(cx: Context, isLast: boolean = false): void {
     this.table.sendShared(cx);
-    for (const link of this.table.takeOverrun()) this.drop(cx, link, "its send queue is full");
+    this.table.feedLagging(cx, isLast);
+    for (const link of this.table.lagging)
+      if (link.feed!.failure !== undefined) this.drop(cx, link, link.feed!.failure);
   }
 
   /** Twice in a tick: drops silent and slow learners, and pings the others. */
   onPingTime(cx: Context, lastProposed: Zxid): void {
     for (const link of this.table.links) if (link.state !== "closed") this.#checkTime(cx, link, lastProposed);
-    this.table.ping(lastProposed);
+    this.table.ping(cx, lastProposed);
   }
 
   #checkTime(cx: Context, link: LearnerLink, lastProposed: Zxid): void {
-    if (cx.queued(link.conn) > this.#host.ensemble.learnerQueueBytes)
-      return this.drop(cx, link, "its send queue is full");
     if (link.catchUp?.takeReadProgress() === true) {
       // Neither side sends anything during a long read of the log, so both would time out.
       this.#extendWait(cx, link);
       this.table.sendPacket(cx, link, PacketType.ping, ZXID_NONE);
     }
     if (cx.now > link.silentUntil) return this.drop(cx, link, "it timed out");
-    if (link.state !== "synced" || link.observer) return;
-    if (link.acknowledged >= link.awaited) {
-      link.awaited = lastProposed;
-      link.awaitedSince = cx.now;
-    } else if (cx.now - link.awaitedSince > this.#ticks(this.#host.ensemble.syncLimit)) {
-      this.drop(cx, link, "it does not acknowledge what is proposed");
-    }
+    if (link.state === "synced" && this.#isTooFarBehind(cx, link, lastProposed))
+      this.drop(
+        cx,
+        link,
+        link.observer ? "it is more than syncLimit behind" : "it does not acknowledge what is proposed",
+      );
+  }
+
+  /** A learner that makes progress is not behind until a quorum has got further, however long the load takes them all. */
+  #isTooFarBehind(cx: Context, link: LearnerLink, lastProposed: Zxid): boolean {
+    const before = link.reached;
+    link.reached = link.observer ? link.pinged : link.acknowledged;
+    if (link.reached >= link.awaited) link.awaited = lastProposed;
+    else if (link.reached === before || link.awaited <= this.#broadcast!.lastCommitted)
+      return cx.now - link.awaitedSince > this.#ticks(this.#host.ensemble.syncLimit);
+    link.awaitedSince = cx.now;
+    return false;
   }
 
   // Synchronization
@@ -377,6 +399,7 @@ export class Learners {
         return undefined;
       case PacketType.ping:
         if (requests === undefined && !link.observer && link.takesExtensions) this.#leader.onProgress(cx);
+        if (link.stream.zxid > link.pinged) link.pinged = link.stream.zxid;
         return requests?.onPing(cx, link);
       case PacketType.requestLead:
         return requests === undefined ? unexpected(link) : this.#onLeadRequested(cx, link);
@@ -501,7 +524,19 @@ export class Learners {
   describe(): readonly LearnerDescription[] {
     return this.table.links
       .filter((link) => link.id >= 0 && link.state !== "closed")
-      .map(({ id, observer, state, acknowledged }) => ({ id, observer, acknowledged, synced: state === "synced" }));
+      .map(({ id, observer, state, acknowledged, feed }) => ({
+        id,
+        observer,
+        acknowledged,
+        synced: state === "synced",
+        lags: feed !== undefined,
+      }));
+  }
+
+  /** `unreleased`: the requests that are not committed, or not durable here. */
+  verify(audit: Audit, unreleased: readonly Request[]): void {
+    this.table.verify(audit);
+    this.#requests?.verify(audit, unreleased);
   }
 }
 

@@ -6,6 +6,7 @@ import { PacketStream } from "../../protocol/quorum-packets.ts";
 import type { LearnerInfo } from "../../protocol/quorum-packets.ts";
 import type { Offer } from "../../session/password-state.ts";
 import type { CatchUp } from "./catch-up.ts";
+import type { LagFeed } from "./lag-feed.ts";
 
 /**
  * A learner's states, in order:
@@ -61,6 +62,8 @@ export class LearnerLink {
   offer: Offer | undefined;
 
   catchUp: CatchUp | undefined;
+  /** Set while a live learner lags. It then gets no shared packets. */
+  feed: LagFeed | undefined;
   /** How far it has been sent, or must skip, the buffer of packets that all learners get (learner-table.ts). */
   sharedSent = 0;
   /** Bytes sent since its queue length was last checked. */
@@ -74,8 +77,12 @@ export class LearnerLink {
   silentUntil: Millis;
   /** It counts towards the leader's quorum until then. */
   supportsUntil: Millis;
-  /** Its last ACK, the zxid that it must acknowledge next within syncLimit, and since when. */
+  /** Its last ACK. */
   acknowledged: Zxid = ZXID_ZERO;
+  /** The zxid in the last ping that it has answered. An observer sends no ACKs, so this shows how far it has read. */
+  pinged: Zxid = ZXID_ZERO;
+  /** How far it had got at the last ping, the zxid that it must reach next within syncLimit, and since when. */
+  reached: Zxid = ZXID_ZERO;
   awaited: Zxid = ZXID_ZERO;
   awaitedSince: Millis = Infinity;
 

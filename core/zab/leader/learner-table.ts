@@ -2,13 +2,16 @@
  * A leader's learners, and the sending of packets to them (Java: Leader.learners, forwardingFollowers,
  * observingLearners, LearnerHandler.queuedPackets). Packets for all followers, or all observers, are encoded once into
  * a shared buffer, which is sent at the end of the event. A packet for one learner is sent at once, after the shared
- * packets so far.
+ * packets so far. A learner whose send queue is full lags: lag-feed.ts sends it the same packets later.
  */
 import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
+import { ZXID_ZERO } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
 import type { Limits } from "../../limits.ts";
 import { PacketType, writeActivate, writePacket } from "../../protocol/quorum-packets.ts";
+import type { FeedHost, Outstanding } from "./lag-feed.ts";
+import { LagFeed } from "./lag-feed.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import { SharedPackets } from "./shared-packets.ts";
 import { invariant } from "../../invariant.ts";
@@ -25,13 +28,27 @@ export class LearnerTable {
   readonly #scratch = new Writer(1024);
   #observersLive = 0;
   #followersLive = 0;
-  /** Learners whose send queue is full, for the leader to close. */
-  #overrun: LearnerLink[] = [];
+  /** The last proposal and commit that were passed to this table. */
+  readonly #position = { lastProposed: ZXID_ZERO, lastCommitted: ZXID_ZERO };
+  /** Set once the leader broadcasts. No learner lags before. */
+  #newFeed: ((link: LearnerLink) => LagFeed) | undefined;
+  /** Invariant: the links with a feed. */
+  #lagging: readonly LearnerLink[] = [];
 
-  /** At most `queueMax` bytes may be queued for a learner (`EnsembleConfig.learnerQueueBytes`). */
+  /** A learner lags once more than `queueMax` bytes are queued for it. */
   constructor(queueMax: number, limits: Limits) {
     this.#limits = limits;
     this.#queueMax = queueMax;
+  }
+
+  beginBroadcast(host: FeedHost, leader: Outstanding): void {
+    this.#position.lastProposed = leader.lastProposed;
+    this.#position.lastCommitted = leader.lastCommitted;
+    this.#newFeed = (link) => new LagFeed(host, leader, link, this.#position);
+  }
+
+  get lagging(): readonly LearnerLink[] {
+    return this.#lagging;
   }
 
   /** Includes closed links until the host's close event. */
@@ -78,6 +95,7 @@ export class LearnerTable {
   #leave(cx: Context, link: LearnerLink): void {
     if (link.isLive) {
       this.#sendShared(cx, link);
+      if (link.feed !== undefined) this.#endLag(link);
       if (link.observer) this.#observersLive--;
       else this.#followersLive--;
     }
@@ -87,12 +105,14 @@ export class LearnerTable {
   // Packets for all learners
 
   propose(cx: Context, zxid: Zxid, payload: Uint8Array): void {
+    this.#position.lastProposed = zxid;
     if (this.#followersLive === 0) return;
     this.#forFollowers.addTxn(cx, PacketType.proposal, zxid, payload);
     if (this.#forFollowers.length > this.#limits.learnerBatchBytes) this.sendShared(cx);
   }
 
   commit(cx: Context, zxid: Zxid, payload: Uint8Array): void {
+    this.#position.lastCommitted = zxid;
     if (this.#followersLive > 0) writePacket(this.#forFollowers.writer, PacketType.commit, zxid, null);
     if (this.#observersLive === 0) return;
     this.#forObservers.addTxn(cx, PacketType.inform, zxid, payload);
@@ -101,11 +121,20 @@ export class LearnerTable {
 
   /** The commit of a reconfig: `designated` leads from now on. */
   commitAndActivate(zxid: Zxid, payload: Uint8Array, designated: number): void {
+    for (const { feed, observer } of this.#lagging) {
+      writeActivate(this.#scratch.clear(), zxid, designated, observer ? payload : null);
+      feed!.hold(this.#scratch, this.#position, true);
+    }
+    this.#position.lastCommitted = zxid;
     if (this.#followersLive > 0) writeActivate(this.#forFollowers.writer, zxid, designated, null);
     if (this.#observersLive > 0) writeActivate(this.#forObservers.writer, zxid, designated, payload);
   }
 
-  ping(lastProposed: Zxid): void {
+  ping(cx: Context, lastProposed: Zxid): void {
+    for (const link of this.#lagging) {
+      cx.facts.mark?.("pingHeld", String(link.id));
+      this.sendPacket(cx, link, PacketType.ping, lastProposed);
+    }
     if (this.#followersLive > 0) writePacket(this.#forFollowers.writer, PacketType.ping, lastProposed, null);
     if (this.#observersLive > 0) writePacket(this.#forObservers.writer, PacketType.ping, lastProposed, null);
   }
@@ -116,9 +145,36 @@ export class LearnerTable {
     for (const link of this.#links) {
       if (link.isLive) this.#sendShared(cx, link);
       link.sharedSent = 0;
+      if (link.sentSinceCheck >= this.#limits.learnerBatchBytes) this.#checkQueue(cx, link);
     }
     this.#forFollowers.clear();
     this.#forObservers.clear();
+  }
+
+  // Learners that lag
+
+  /** Checks the queue length only once per batch, because `cx.queued` is not free. */
+  #checkQueue(cx: Context, link: LearnerLink): void {
+    this.#limits.crossed?.("learnerBatchBytes");
+    link.sentSinceCheck = 0;
+    if (!link.isLive || this.#newFeed === undefined || cx.queued(link.conn) <= this.#queueMax) return;
+    this.#limits.crossed?.("learnerQueueBytes");
+    link.feed = this.#newFeed(link);
+    this.#lagging = [...this.#lagging, link];
+  }
+
+  /** Sends the learners that lag what their queues have room for, or else all that memory has. Call it after {@link sendShared}. */
+  feedLagging(cx: Context, isLast: boolean = false): void {
+    for (const link of this.#lagging) {
+      const feed = link.feed!;
+      if ((isLast || !feed.isBlocked) && feed.send(cx, isLast ? Infinity : this.#queueMax)) this.#endLag(link);
+    }
+  }
+
+  #endLag(link: LearnerLink): void {
+    link.feed!.close();
+    link.feed = undefined;
+    this.#lagging = this.#lagging.filter((other) => other !== link);
   }
 
   // Packets for one learner
@@ -134,17 +190,10 @@ export class LearnerTable {
 
   /** Bytes of whole packets (or, during a SNAP, of the tree) for one learner. */
   send(cx: Context, link: LearnerLink, w: Writer): void {
+    if (link.feed !== undefined) return link.feed.hold(w, this.#position, false);
     if (link.isLive) this.#sendShared(cx, link);
-    this.#count(cx, link, w.length);
+    link.sentSinceCheck += w.length;
     cx.send(link.conn, w.bytes, 0, w.length);
-  }
-
-  /** The learners whose send queue has exceeded the limit. */
-  takeOverrun(): readonly LearnerLink[] {
-    if (this.#overrun.length === 0) return this.#overrun;
-    const overrun = this.#overrun;
-    this.#overrun = [];
-    return overrun;
   }
 
   #shared(link: LearnerLink): SharedPackets {
@@ -154,21 +203,10 @@ export class LearnerTable {
   #sendShared(cx: Context, link: LearnerLink): void {
     const shared = this.#shared(link);
     const from = link.sharedSent;
-    if (shared.length === from) return;
+    if (shared.length === from || link.feed !== undefined) return;
     link.sharedSent = shared.length;
-    this.#count(cx, link, shared.length - from);
+    link.sentSinceCheck += shared.length - from;
     shared.send(cx, link.conn, from);
-  }
-
-  /** Checks the queue length only once per batch, because `cx.queued` is not free. */
-  #count(cx: Context, link: LearnerLink, length: number): void {
-    link.sentSinceCheck += length;
-    if (link.sentSinceCheck < this.#limits.learnerBatchBytes) return;
-    this.#limits.crossed?.("learnerBatchBytes");
-    link.sentSinceCheck = 0;
-    if (cx.queued(link.conn) <= this.#queueMax) return;
-    this.#limits.crossed?.("learnerQueueBytes");
-    this.#overrun.push(link);
   }
 
   verify(audit: Audit): void {
@@ -177,7 +215,11 @@ export class LearnerTable {
     audit.equal("the number of live observers", this.#observersLive, live.filter(({ observer }) => observer).length);
     audit.equal("the number of live followers", this.#followersLive, live.filter(({ observer }) => !observer).length);
     audit.equal("the unsent bytes for all learners", this.#forFollowers.length + this.#forObservers.length, 0);
-    audit.equal("the number of learners to drop for their queue", this.#overrun.length, 0);
+    audit.sameItems(
+      "the learners that lag",
+      this.#lagging,
+      live.filter(({ feed }) => feed !== undefined),
+    );
     for (const link of this.#links) {
       audit.owns(link.conn, link.state === "closed" ? "closed" : "open");
       audit.equal("whether a learner has a synchronization", link.catchUp !== undefined, link.state === "catching-up");
@@ -186,6 +228,7 @@ export class LearnerTable {
       audit.holds(link.state === "arriving" || this.withId(link.id) === link, "a learner has one connection");
       link.stream.verify(audit);
       link.catchUp?.verify(audit);
+      link.feed?.verify(audit);
     }
   }
 }

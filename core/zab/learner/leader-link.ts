@@ -19,6 +19,9 @@ export const Pause = {
   backlog: 2,
 } as const;
 
+/** One event may forward all the writes that a member has room for. */
+const OUT_BYTES_KEPT = 2 * SCRATCH_BYTES_MAX;
+
 export interface LeaderLinkOptions {
   /** The leader's addresses, in the order to try. Called for every try. */
   readonly addresses: () => readonly Address[];
@@ -154,7 +157,7 @@ export class LeaderLink {
     if (out.length === 0) return;
     if (this.#conn !== undefined) cx.send(this.#conn, out.bytes, 0, out.length);
     out.clear();
-    if (out.bytes.length > SCRATCH_BYTES_MAX) out.bytes = new Uint8Array(1024);
+    if (out.bytes.length > OUT_BYTES_KEPT) out.bytes = new Uint8Array(1024);
   }
 
   /** Nothing more is sent or received. What was gathered in this event is dropped. */

@@ -74,7 +74,7 @@ export class LearnerLog implements LogSink {
   /** The newest txn received, and the newest committed one. */
   #last: Zxid;
   #committed: Zxid;
-  /** Bytes appended since the log was last fully durable. */
+  /** The bytes of the txns that are logged and not durable. */
   #backlog = 0;
   #onSettled: ((cx: Context) => void) | undefined;
 
@@ -158,6 +158,7 @@ export class LearnerLog implements LogSink {
     stats.totals.proposalsReceived++;
     stats.proposalLatency.addElapsed(cx.wall - request.time);
     this.#backlog += payload.length;
+    request.payload = payload;
     this.#logAndSync.logTxn(cx, request, payload);
 
     // A slow disk pauses reading from the leader, which bounds the memory. #considerBacklog resumes it.
@@ -292,6 +293,7 @@ export class LearnerLog implements LogSink {
       this.#onSettled = undefined;
       return then?.(cx);
     }
+    this.#backlog -= request.payload!.length;
     if (!this.#options.acknowledges) return;
     // The ACK of NEWLEADER must be the first. Until then, beginAcks is left to acknowledge the txn.
     if (this.#sendsAcks || this.#bugs.firstAckMustBeNewleader) this.#link.ack(request.zxid);
@@ -330,15 +332,14 @@ export class LearnerLog implements LogSink {
   }
 
   #considerBacklog(cx: Context): void {
-    if (this.#logAndSync.waiting > 0) return;
-    this.#backlog = 0;
-    this.#link.resume(cx, Pause.backlog);
+    if (this.#backlog <= this.#host.state.limits.learnerBacklogBytes) this.#link.resume(cx, Pause.backlog);
   }
 
   /** `forwarded`: the local writes that were not proposed yet. Returns whether txns wait for the disk. */
   verify(audit: Audit, { requests }: InFlight, forwarded: number): boolean {
     const pending = this.#pending.toArray();
-    const isWaiting = this.#logAndSync.verify(audit).length > 0;
+    const unsynced = this.#logAndSync.verify(audit);
+    const isWaiting = unsynced.length > 0;
     for (const { request, payload } of pending) {
       verifyPayload(audit, request.zxid, payload);
       requests.push(request);
@@ -351,10 +352,12 @@ export class LearnerLog implements LogSink {
       forwarded + pending.filter(({ isLocal }) => isLocal).length,
     );
     audit.sameItems("the txns that are not logged yet", this.#held, pending.slice(pending.length - this.#held.length));
-    audit.holds(
-      isWaiting || (this.#backlog === 0 && this.#onSettled === undefined),
-      "nothing waits for a log that is durable",
+    audit.equal(
+      "the bytes of a learner's txns that are not durable",
+      this.#backlog,
+      unsynced.reduce((sum, { payload }) => sum + (payload?.length ?? 0), 0),
     );
+    audit.holds(isWaiting || this.#onSettled === undefined, "nothing waits for a log that is durable");
     audit.holds(!this.#sendsAcks || this.#early.length === 0, "no ACK is held back after that of NEWLEADER");
     audit.holds(!this.released, "held connections are released in the event of an answer");
     return isWaiting;

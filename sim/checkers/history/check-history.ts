@@ -14,6 +14,7 @@ import { statOf } from "../../model/reply-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { ClientHistory } from "../../workload/history.ts";
+import type { MultiStep, Step } from "../../workload/steps.ts";
 import { searchForOrder, searchWithReads } from "./linearizable.ts";
 import { ReadsAndWatches } from "./reads-and-watches.ts";
 import { checkRealTime } from "./real-time.ts";
@@ -30,8 +31,14 @@ export interface Checked {
   readonly premises: ReadonlyMap<string, number>;
 }
 
-export function rulesOf({ config, ensemble, faults, limits }: Scenario): Omit<HistoryOptions, "report"> {
+/** What a server may count for the configuration and the ACLs: with only the open one, and with all that steps can name. */
+const [TREE_SLACK, TREE_SLACK_WITH_ACLS] = [1400, 8192];
+
+export function rulesOf({ config, ensemble, faults, limits, clients }: Scenario): Omit<HistoryOptions, "report"> {
+  const hasAcls = (): boolean => clients.some(({ steps }) => steps.some(hasOwnAcl));
+  const { maxTreeBytes: bytes = 0 } = config;
   return {
+    treeBound: bytes === 0 ? undefined : { bytes, slack: hasAcls() ? TREE_SLACK_WITH_ACLS : TREE_SLACK },
     skipAcl: config.skipAcl ?? false,
     extendedTypes: config.extendedTypesEnabled ?? false,
     enforceQuota: config.enforceQuota ?? false,
@@ -42,6 +49,10 @@ export function rulesOf({ config, ensemble, faults, limits }: Scenario): Omit<Hi
     juteMaxBuffer: config.juteMaxBuffer,
     firstCounter: ensemble.initialCounter ?? 0,
   };
+}
+
+function hasOwnAcl(step: Step | MultiStep): boolean {
+  return step.op === "multi" ? step.ops.some(hasOwnAcl) : "acl" in step && step.acl !== "open";
 }
 
 /** `txns`: the final history in order, from the first one on. */

@@ -100,6 +100,7 @@ export class LinkFields {
     if (!hasSent(link, "NEWLEADER")) return undefined;
     switch (type) {
       case PacketType.newLeader: {
+        steps.heldPings.of(term.leader).delete(link.learner.name);
         const text = packets.readTextData(data);
         if (readConfig(text).version === 0 && steps.setup.peerOf(term.leader)?.config.reconfigEnabled)
           return "a configuration that can change has a version";
@@ -136,8 +137,10 @@ export class LinkFields {
           this.#token = zxid;
           return isNew ? undefined : "a round of pings asks each follower once, with a new token";
         }
+        const heldAt = steps.heldPings.of(term.leader).of(link.learner.name).shift();
         const isBehind = link.committed < this.#ping.committed;
-        this.#ping = { zxid, committed: term.committed };
+        this.#ping = { zxid, committed: heldAt ?? term.committed };
+        if (link.committed < (heldAt ?? 0)) return "a ping for a learner that lags overtakes no earlier commit";
         if (isBehind) return "a leader sends every commit to each learner after NEWLEADER";
         const isRight = this.#isObserver || steps.historyOf(zxid) === link.proposed;
         return isRight ? undefined : "a ping names the last proposal, which the follower was sent";

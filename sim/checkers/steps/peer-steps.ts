@@ -180,13 +180,17 @@ export class PeerSteps {
         if (type === PacketType.inform || type === PacketType.informAndActivate) take(sendProposal, { link, zxid });
         take(sendCommit, { link, zxid, activates });
         return activates
-          ? take(designate, { link, successor: steps.nameOf(readActivate(data)!.designated, leader.name) })
+          ? take(designate, { link, successor: steps.nameOf(readActivate(data)!.designated, leader.name), zxid })
           : undefined;
       case PacketType.handOver:
         return take(designate, { link, successor: steps.nameOf(zxid, leader.name) });
       case PacketType.ping:
         // One without a zxid only shows progress during a synchronization. One with a token is not periodic.
-        return zxid < 0 || isRoundToken(zxid) ? undefined : this.#obligations.onPing(link.term);
+        if (zxid < 0 || isRoundToken(zxid)) return undefined;
+        // A ping that was held does not show the time.
+        return steps.heldPings.of(leader.name).of(link.learner.name).length > 0
+          ? undefined
+          : this.#obligations.onPing(link.term);
       case PacketType.sync:
         return take(answerSync, { link });
       default:

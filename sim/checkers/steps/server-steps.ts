@@ -1,5 +1,5 @@
 /** Takes the specification's action for each transition and each durable write of a server. */
-import type { DiskOutcome, RoleName, SyncMode } from "../../../core/actor.ts";
+import type { DiskOutcome, RoleName, ServerMark, SyncMode } from "../../../core/actor.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import { LOSS_EPOCH_JUMP } from "../../../core/storage/member/epochs.ts";
 import { readConfig } from "../../model/config-model.ts";
@@ -47,6 +47,15 @@ export class ServerSteps implements Observer {
     // A running server's write is taken from its disk.
     if (this.#running.has(host)) this.#epochs.relies(server, "acceptedEpoch");
     else this.#epochs.take(this.#steps, server, epoch, server.currentEpoch, "restarts with");
+  }
+
+  onMark(host: string, mark: ServerMark, learner?: string): void {
+    const term = mark === "pingHeld" ? this.#steps.actor(host)?.term : undefined;
+    if (term !== undefined)
+      this.#steps.heldPings
+        .of(host)
+        .of(this.#steps.nameOf(Number(learner), host))
+        .push(term.committed);
   }
 
   onAdopted(host: string): void {

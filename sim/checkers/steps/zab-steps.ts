@@ -54,6 +54,8 @@ export class ZabSteps extends Steps<State> {
   readonly lastRounds: Map<string, number> = new Map();
   /** Each leader's proposals whose bytes have not appeared yet, with the time on its wall clock. */
   readonly unseen: DefaultMap<string, Map<number, { term: Term; wall: number }>> = new DefaultMap(() => new Map());
+  /** By leader and learner: how far the leader had committed at each ping that it holds for a learner that lags. */
+  readonly heldPings: DefaultMap<string, DefaultMap<string, number[]>> = new DefaultMap(() => new DefaultMap(() => []));
   /** No operator replaces a history or a configuration. */
   readonly hasOneHistory: boolean = true;
   readonly #configs = new Map<string, Config>();

@@ -28,6 +28,7 @@ import type { Scenario } from "../../scenario/scenario.ts";
 import type { Admin } from "../../workload/admin.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 import type { Disk } from "../../world/disk/disk.ts";
+import type { Crossings } from "../crossings.ts";
 import type { ProbeRunner } from "../probe-runner.ts";
 import type { RunOptions } from "../report.ts";
 import type { ResultChecks } from "../results/result-checks.ts";
@@ -75,6 +76,7 @@ export interface CheckedRun {
   readonly waivers: WaiverTracker;
   readonly admin: Admin;
   readonly probes: ProbeRunner;
+  readonly crossings: Crossings;
   /** While a row is created, it has the checkers of the rows before it. */
   readonly checkers: Checkers;
   /** The latest process of each server. It stays here after it has ended. */

@@ -1,9 +1,14 @@
 /** The rows of the table of checkers that are about the behaviour of one running server. */
+import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { limitsOf } from "../../../core/limits.ts";
+import { finding } from "../../base/finding.ts";
 import { checkBusyWaiting } from "../../checkers/busy-waiting.ts";
 import { DeadSessions } from "../../checkers/dead-sessions.ts";
 import { DerivedState } from "../../checkers/derived-state.ts";
 import { Fallbacks } from "../../checkers/fallbacks.ts";
+import { Load } from "../../checkers/load.ts";
 import { Reasons } from "../../checkers/reasons.ts";
+import { loadDelayOf } from "../../scenario/bounds.ts";
 import type { Check, CheckedRun } from "./check.ts";
 import { referenceOf } from "./reference.ts";
 
@@ -36,6 +41,35 @@ export function derivedState({ world, verdict }: CheckedRun): Check {
 export function reasons({ world, processes, verdict }: CheckedRun): Check {
   const inspector = new Reasons(world, verdict.reportLatent, (host) => processes.get(host)?.monitor.status());
   return { inspector, premises: () => ({ L10: inspector.premises }) };
+}
+
+export function load({ kind, scenario, ensemble, history, checkers, crossings, report }: CheckedRun): Check {
+  if (scenario.phases?.includes("load") !== true) return {};
+  const limits = scenario.limits ?? {};
+  const checker = new Load({
+    servers: ensemble.names,
+    isStandalone: kind === "standalone",
+    delayMax: loadDelayOf(scenario),
+    writesInFlightBytes: limitsOf({ ...DEFAULT_SERVER_CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG, limits })
+      .writesInFlightBytes,
+    payloadOf: (zxid) => checkers.truth.payloads.get(zxid),
+    timesCrossed: (threshold) => crossings.timesOf(threshold),
+    report,
+  });
+  let timeouts = 0;
+  return {
+    observers: [checker],
+    onPoll() {
+      for (; timeouts < history.timeouts.length; timeouts++) {
+        const { client, server } = history.timeouts[timeouts]!;
+        checker.cost(finding`the connection of ${{ host: client }} to ${{ server }} timed out`);
+      }
+    },
+    // Probes forge histories.
+    stop: () => void (checker.isStopped = true),
+    premises: () => ({ L11: checker.premises, L12: checker.boundPremises }),
+    unchecked: () => [checker.unchecked],
+  };
 }
 
 export function busyWaiting({ ensemble, report }: CheckedRun): Check {

@@ -49,5 +49,6 @@ export const CHECKERS: readonly Row[] = [
   { create: disk.syncDelay },
   { create: disk.earlySnapshots },
   { create: server.busyWaiting },
+  { create: server.load, skips: { procedure: "it has no phases" } },
   { create: server.probes, skips: { procedure: "it has no probes" } },
 ];
