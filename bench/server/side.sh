@@ -33,8 +33,31 @@ mode_of() {
     sed -n 's/^Mode: //p'
 }
 
+# The memory cgroup of server $1: below this process's own with cgroups v1, and at the top with v2.
+cgroup_of() {
+  local own
+  own=$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
+  echo "/sys/fs/cgroup${own:+/memory$own}/zkbench-$base-$1"
+}
+
+limit_memory() {
+  local group file
+  group=$(cgroup_of "$1")
+  mkdir -p "$group" || die "BENCH_MEMORY_MB needs the right to make the cgroup $group"
+  for file in "$group/memory.limit_in_bytes" "$group/memory.max"; do
+    [ ! -e "$file" ] || { echo $((BENCH_MEMORY_MB << 20)) > "$file"; return; }
+  done
+  die "the cgroup $group has no memory controller"
+}
+
 spawn() {
-  setsid "${@:2}" >> "$dir/$1/out" 2>&1 < /dev/null &
+  local enter=()
+  if [ -n "${BENCH_MEMORY_MB:-}" ]; then
+    limit_memory "$1" || exit 1
+    # shellcheck disable=SC2016
+    enter=(sh -c 'echo $$ > "$0/cgroup.procs" && exec "$@"' "$(cgroup_of "$1")")
+  fi
+  setsid "${enter[@]}" "${@:2}" >> "$dir/$1/out" 2>&1 < /dev/null &
   echo "$! $(start_time $!)" > "$dir/$1/pid"
 }
 
@@ -85,6 +108,7 @@ stop_member() {
     if pid=$(live_pid "$1"); then kill -KILL "$pid" 2>/dev/null; sleep 0.3; fi
   fi
   rm -f "$dir/$1/pid"
+  [ ! -d "$(cgroup_of "$1")" ] || rmdir "$(cgroup_of "$1")"
 }
 
 stop_members() {
