@@ -108,6 +108,12 @@ export class PrepareStage {
     this.#finish(cx, request, typeof txn === "number" ? { type: OpCode.error, err: txn } : txn);
   }
 
+  /** Fails `request` without a look at its body. */
+  refuse(cx: Context, request: Request, err: Code): void {
+    this.#begin(cx, request);
+    this.#finish(cx, request, { type: OpCode.error, err });
+  }
+
   /**
    * A new session, served by `request.owner` (Java: case createSession). It is added to the tracker now, so that the
    * session's next requests are not refused before the txn is applied.

@@ -13,6 +13,8 @@ export interface Session {
   readonly local: boolean;
   /** The server that its client is connected to: this one, or a learner. Compared by identity. */
   readonly owner: unknown;
+  /** How often its client has resumed it at another server than its owner. */
+  readonly moves: number;
 }
 
 /** The mutable form, for the trackers. */
@@ -22,6 +24,7 @@ export interface TrackedSession extends Session {
   closing: boolean;
   local: boolean;
   owner: unknown;
+  moves: number;
   /** On a learner: the number of the last report of active sessions to the leader that included this one. */
   touchRound: number;
   /** The negotiated timeout at its last touch; 0 before that. */
@@ -36,6 +39,7 @@ export function newSession(id: SessionId, timeout: Millis, local: boolean): Trac
     closing: false,
     local,
     owner: undefined,
+    moves: 0,
     touchRound: 0,
     touchTimeout: 0,
   };

@@ -196,7 +196,11 @@ export class SessionTracker {
    * LearnerHandler, REVALIDATE; ZooKeeperServer.reopenSession).
    */
   reopen(id: SessionId, timeout: Millis, owner: unknown, now: Millis): boolean {
-    return this.touch(id, timeout, now) && this.setOwner(id, owner);
+    const session = this.#sessions.get(id);
+    if (session === undefined || !this.#renew(session, timeout, now)) return false;
+    if (session.owner !== owner) session.moves++;
+    session.owner = owner;
+    return true;
   }
 
   get(id: SessionId): Session | undefined {

@@ -11,6 +11,7 @@ import type { Limits } from "../../limits.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { SessionTracker } from "../../session/tracker.ts";
 import type { ClientLink } from "./connection.ts";
+import { Hold } from "./connection.ts";
 import type { ClientOutput } from "./output.ts";
 import type { Audit } from "../../verify.ts";
 
@@ -87,7 +88,11 @@ export class ClientTimeouts {
   /** Renews the paused connections, except those whose client does not read. */
   onDeadline(cx: Context): void {
     if (cx.now < this.#renewPausedAt) return;
-    for (const link of this.#paused) if (link.phase === "open" && cx.queued(link.conn) === 0) this.touch(cx, link);
+    for (const link of this.#paused) {
+      // A writer that waits may have a notification queued at any time. The wait ends whether or not it reads.
+      const onlyWaits = link.isHeldFor(Hold.write) && !link.isHeldFor(Hold.drain);
+      if (link.phase === "open" && (onlyWaits || cx.queued(link.conn) === 0)) this.touch(cx, link);
+    }
     this.#renewPausedAt = this.#paused.size === 0 ? Infinity : cx.now + this.#interval;
   }
 

@@ -256,10 +256,7 @@ export const METRICS: readonly Metric[] = [
   counter("learner_commit_received_count", "commits received", ({ stats }) => stats.totals.commitsReceived),
   counter("diff_count", "learners synced from the log"),
   counter("snap_count", "learners synced with a snapshot"),
-  counter(
-    "learners_dropped_count",
-    "synchronized learners that this server has disconnected as leader (not in Apache)",
-  ),
+  counter("learner_drop_count", "synchronized learners that this server has disconnected as leader (not in Apache)"),
   counter("write_waits_count", "writes that waited for room, here or as a learner's at this leader (not in Apache)"),
   counter("tree_growth_refused_count", "writes refused because the tree is full (not in Apache)"),
   counter("revalidate_count", "sessions revalidated for learners"),

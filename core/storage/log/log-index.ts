@@ -5,10 +5,7 @@
 import type { FileName } from "../../actor.ts";
 import { Deque } from "../../base/deque.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { formatZxid } from "../../base/zxid.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
-import { StorageError } from "../disk/disk-runner.ts";
-import type { LoggedTxn } from "./log-replay.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
 
 /** With stretches of 1 MiB that is 64 GiB, far more than a leader logs within `syncLimit`. */
@@ -50,8 +47,8 @@ export class LogIndex {
     this.#newest = undefined;
   }
 
-  /** The stretch that has `zxid`, as it is now. */
-  find(zxid: Zxid): Stretch | undefined {
+  /** The stretch that has `zxid`, as it is now, joined with those behind it in the same file: `count` at most. */
+  find(zxid: Zxid, count: number): Stretch | undefined {
     let [low, high] = [0, this.#stretches.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -59,22 +56,39 @@ export class LogIndex {
       else high = middle;
     }
     const found = this.#stretches.at(low);
-    return found !== undefined && found.first <= zxid ? { ...found } : undefined;
+    if (found === undefined || found.first > zxid) return undefined;
+    while (high + 1 < low + count && this.#stretches.at(high + 1)?.file === found.file) high++;
+    const { last, end } = this.#stretches.at(high)!;
+    return { ...found, last, end };
   }
 }
 
-/** The txns of `stretch` up to `until`, which must be durable: the bytes behind it may be half written. */
-export function* readStretch(io: DiskIo, stretch: Stretch, until: Zxid): DiskJob<LoggedTxn[]> {
-  const { file, first, last, start, end } = stretch;
-  const reader = new TxnLogReader(first, end - start);
-  reader.seek(start, end - start);
-  yield* reader.readMore(io, file);
-  const txns: LoggedTxn[] = [];
-  while (reader.lastZxid < Math.min(last, until)) {
-    const before = reader.lastZxid;
-    if (reader.next() !== "entry" || reader.lastZxid <= before)
-      throw new StorageError(`the entry after ${formatZxid(before)} is damaged`);
-    txns.push({ zxid: reader.lastZxid, payload: reader.bytes.subarray(reader.start, reader.end) });
+/** The txns of a stretch that was read. Each is checked when it is asked for, so a long stretch stalls no event. */
+export class ReadStretch {
+  readonly #reader: TxnLogReader;
+  /** The last txn that may be asked for. */
+  readonly last: Zxid;
+
+  private constructor(reader: TxnLogReader, last: Zxid) {
+    this.#reader = reader;
+    this.last = last;
   }
-  return txns;
+
+  /** `until` must be durable: the bytes behind it may be half written. */
+  static *read(io: DiskIo, { file, first, last, start, end }: Stretch, until: Zxid): DiskJob<ReadStretch> {
+    const reader = new TxnLogReader(first, end - start);
+    reader.seek(start, end - start);
+    yield* reader.readMore(io, file);
+    return new ReadStretch(reader, Math.min(last, until) as Zxid);
+  }
+
+  /** Ask in zxid order. Undefined if that txn is missing, or if it or an earlier one is damaged. */
+  payloadOf(zxid: Zxid): Uint8Array | undefined {
+    const reader = this.#reader;
+    while (reader.lastZxid < zxid) {
+      const before = reader.lastZxid;
+      if (reader.next() !== "entry" || reader.lastZxid <= before) return undefined;
+    }
+    return reader.lastZxid === zxid ? reader.bytes.subarray(reader.start, reader.end) : undefined;
+  }
 }

@@ -3,67 +3,63 @@
  * reading that learner for its ACKs, so the excess waits here. A Vivarium learner bounds its own writes, and so has an
  * excess only while the leader's disk lags. Apache's learners bound only the number of their requests.
  *
- * Requests keep their order, because SYNC has no id. A REVALIDATE waits behind the requests of its session. Otherwise a
- * write from a connection that its client has left would find that its learner owns the session again.
+ * Requests keep their order, because SYNC has no id.
  */
-import type { Context } from "../../actor.ts";
 import { Deque } from "../../base/deque.ts";
-import type { SessionId } from "../../base/ids.ts";
-import { KeyedMap } from "../../base/keyed-map.ts";
 import type { Limits } from "../../limits.ts";
+import type { Request } from "../../pipeline/request.ts";
 import { WriteBudget } from "../../pipeline/write-budget.ts";
+import { WRITES } from "../../protocol/op-codes.ts";
 import type { Audit } from "../../verify.ts";
 
 export interface Forwarded {
-  readonly session: SessionId;
-  /** It waits while the budget is full. The others wait only for what is before them. */
-  readonly isWrite: boolean;
-  /** Returns a reason if the connection must be closed. */
-  readonly take: (cx: Context) => string | undefined;
+  readonly request: Request;
+  /** Undefined for a write that the leader had no memory for. */
+  readonly body: Uint8Array | undefined;
+  /** The moves of its session when it arrived. */
+  readonly moves: number;
 }
 
 export class ForwardedQueue {
   readonly budget: WriteBudget;
   readonly #queue = new Deque<Forwarded>();
-  /** How many entries each session has. */
-  readonly #sessions = new KeyedMap<SessionId, number>();
+  /** Invariant: the sum of the bodies that wait. */
+  bytes = 0;
 
   /** The budget has room for a learner's small and large writes. */
   constructor(limits: Limits) {
     this.budget = new WriteBudget(2 * limits.writesInFlightBytes);
   }
 
-  get isEmpty(): boolean {
-    return this.#queue.length === 0;
+  get oldest(): Request | undefined {
+    return this.#queue.peek()?.request;
   }
 
-  has(session: SessionId): boolean {
-    return this.#sessions.has(session);
+  /** A write waits while the budget is full. Other requests wait only for those before them. */
+  hasRoomFor({ type }: Request): boolean {
+    return !this.budget.isFull || !WRITES.has(type);
   }
 
   push(entry: Forwarded): void {
     this.#queue.push(entry);
-    this.#sessions.set(entry.session, (this.#sessions.get(entry.session) ?? 0) + 1);
+    this.bytes += entry.body?.length ?? 0;
   }
 
   /** The oldest entry, if it may be taken now. */
   shiftDue(): Forwarded | undefined {
-    const entry = this.#queue.peek();
-    if (entry === undefined || (entry.isWrite && this.budget.isFull)) return undefined;
-    this.#queue.shift();
-    const left = this.#sessions.get(entry.session)! - 1;
-    if (left > 0) this.#sessions.set(entry.session, left);
-    else this.#sessions.delete(entry.session);
+    const { oldest } = this;
+    if (oldest === undefined || !this.hasRoomFor(oldest)) return undefined;
+    const entry = this.#queue.shift()!;
+    this.bytes -= entry.body?.length ?? 0;
     return entry;
   }
 
   verify(audit: Audit): void {
-    const sessions = Map.groupBy(this.#queue.toArray(), ({ session }) => session);
-    audit.sameItems("the sessions with forwarded requests that wait", this.#sessions.keys(), sessions.keys());
-    for (const [session, { length }] of sessions)
-      audit.equal("the number of a session's forwarded requests that wait", this.#sessions.get(session), length);
+    const { oldest } = this;
+    const bytes = this.#queue.toArray().reduce((sum, { body }) => sum + (body?.length ?? 0), 0);
+    audit.equal("the bytes of forwarded requests that wait", this.bytes, bytes);
     audit.holds(
-      this.isEmpty || (this.#queue.peek()!.isWrite && this.budget.isFull),
+      oldest === undefined || !this.hasRoomFor(oldest),
       "forwarded requests wait only behind a write that has no room",
     );
   }

@@ -14,12 +14,17 @@ import type { Writer } from "../../jute/writer.ts";
 import { PacketType, writePacket } from "../../protocol/quorum-packets.ts";
 import type { RunningJob } from "../../storage/disk/disk-runner.ts";
 import { StorageError, verifyRunning } from "../../storage/disk/disk-runner.ts";
-import { readStretch } from "../../storage/log/log-index.ts";
-import type { LoggedTxn } from "../../storage/log/log-replay.ts";
+import { ReadStretch } from "../../storage/log/log-index.ts";
 import type { Audit } from "../../verify.ts";
 import type { Proposal, RoleHost } from "../role.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import { SharedPackets } from "./shared-packets.ts";
+
+/**
+ * The stretches of the log that all learners which lag hold together. A read waits for the sync that is under way, so it
+ * must return more than the writers add during one sync. Otherwise the learner would never catch up.
+ */
+const STRETCHES_READ = 24;
 
 /** A point in the leader's broadcast. */
 export interface Position {
@@ -49,8 +54,9 @@ export class LagFeed {
   #committed: Zxid;
   readonly #held = new Deque<HeldPacket>();
   readonly #batch = new SharedPackets();
-  /** Consecutive txns from the last read of the log. */
-  #read: readonly LoggedTxn[] = [];
+  #read: ReadStretch | undefined;
+  /** How many learners lag, this one included. */
+  #peers = 1;
   #reading: RunningJob | undefined;
   /** The send queue is full. The host reports when it has drained. */
   isBlocked = true;
@@ -77,7 +83,8 @@ export class LagFeed {
   }
 
   /** Fills the send queue up to `queueMax`. Returns whether the learner has been sent everything. */
-  send(cx: Context, queueMax: number): boolean {
+  send(cx: Context, queueMax: number, lagging: number): boolean {
+    this.#peers = lagging;
     const { conn } = this.#link;
     const room = queueMax - cx.queued(conn);
     let step: "written" | "waits" | "done" = "written";
@@ -122,31 +129,33 @@ export class LagFeed {
     const { lastCommitted } = this.#leader;
     if (zxid > lastCommitted) return this.#leader.proposalAt(zxid - lastCommitted - 1).payload;
     if (zxid >= committedLog.min) return committedLog.payloadAt(committedLog.indexAfter(this.#proposed));
-    const read = this.#read[zxid - (this.#read[0]?.zxid ?? 0)];
-    if (read?.zxid === zxid) return read.payload;
-    if (this.#reading === undefined && this.failure === undefined && zxid <= log.durableZxid) this.#readLog(cx, zxid);
+    if (this.failure !== undefined) return undefined;
+    if (this.#read !== undefined && zxid <= this.#read.last)
+      return this.#read.payloadOf(zxid) ?? this.#fail(zxid, "that txn is missing or damaged");
+    this.#read = undefined;
+    if (this.#reading === undefined && zxid <= log.durableZxid) this.#readLog(cx, zxid);
     return undefined;
   }
 
   #readLog(cx: Context, zxid: Zxid): void {
     const { log, disk, state } = this.#host;
-    const fail = (why: string): void =>
-      void (this.failure = `it lags, and the log cannot be read from ${formatZxid(zxid)} on: ${why}`);
-    const stretch = log.index.find(zxid);
-    if (stretch === undefined) return fail("the place of that txn is no longer known");
+    const stretch = log.index.find(zxid, Math.ceil(STRETCHES_READ / this.#peers));
+    if (stretch === undefined) return this.#fail(zxid, "the place of that txn is no longer known");
     state.limits.crossed?.("learnerFedFromLog");
     const { durableZxid } = log;
     this.#reading = disk.run(
       cx,
-      (io) => readStretch(io, stretch, durableZxid),
+      (io) => ReadStretch.read(io, stretch, durableZxid),
       (_then, result) => {
         this.#reading = undefined;
-        if (result instanceof StorageError) return fail(result.message);
-        // A stretch may begin in an earlier epoch.
-        this.#read = result.filter((txn) => txn.zxid >= zxid);
-        if (this.#read[0]?.zxid !== zxid) fail("it lacks that txn");
+        if (result instanceof StorageError) this.#fail(zxid, result.message);
+        else this.#read = result;
       },
     );
+  }
+
+  #fail(zxid: Zxid, why: string): undefined {
+    this.failure = `it lags, and the log cannot be read from ${formatZxid(zxid)} on: ${why}`;
   }
 
   verify(audit: Audit): void {

@@ -526,7 +526,10 @@ export class Leader implements Role, LearnerEvents {
     // Once in a tick the leader checks its quorum.
     if (this.#pings % 2 !== 0) return;
     // Ended sessions are kept for twice syncLimit: a learner's late requests arrive within syncLimit, or it is dropped.
-    if (ensemble.localSessionsEnabled && this.#pings % (4 * ensemble.syncLimit) === 0) state.sessions.ended.turn();
+    // They are kept longer while one of those requests still waits here.
+    const isTurnDue = ensemble.localSessionsEnabled && this.#pings % (4 * ensemble.syncLimit) === 0;
+    if (isTurnDue && cx.now - this.#learners.waitingSince < this.#ticks(ensemble.syncLimit))
+      state.sessions.ended.turn();
     if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end(QUORUM_LOST, "quorumLost");
     else this.#learners.passwords.onTick(cx, this.#confirmedAt);
   }

@@ -157,7 +157,7 @@ export class Learners {
     if (link.state === "closed") return;
     cx.facts.log("warn", "closing a learner's connection", { learner: link.id, remote: link.remote, why });
     if (link.id >= 0) cx.facts.droppedLearner?.(link.id, why);
-    if (link.state === "synced") this.#host.state.stats.count("learners_dropped_count");
+    if (link.state === "synced") this.#host.state.stats.count("learner_drop_count");
     this.#onLeaving(link);
     this.#close(cx, link);
   }
@@ -491,6 +491,11 @@ export class Learners {
   }
 
   // Queries
+
+  /** When the oldest forwarded request that waits has arrived. Infinity if none waits. */
+  get waitingSince(): Millis {
+    return this.#requests?.waitingSince ?? Infinity;
+  }
 
   /** Voting learners that are connected and not silent, and `myId`. */
   supporters(cx: Context, myId: number): Set<number> {

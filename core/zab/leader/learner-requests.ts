@@ -1,16 +1,18 @@
 /**
  * Handles the packets that a synced learner sends for its clients: forwarded writes and syncs, session revalidations
  * and touches (Java: LearnerHandler.run, cases REQUEST, REVALIDATE and PING; Leader.revalidateSession,
- * LearnerSyncRequest). Writes beyond a learner's bound wait in forwarded-queue.ts. Each method returns a reason if the connection must be closed.
+ * LearnerSyncRequest). Writes beyond a learner's bound wait in forwarded-queue.ts. Each method returns a reason if the
+ * connection must be closed.
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import { invalid } from "../../base/invalid.ts";
+import { cite } from "../../base/manual.ts";
 import { Reader } from "../../jute/reader.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import { Request } from "../../pipeline/request.ts";
+import { Code } from "../../protocol/codes.ts";
 import { OpCode, WRITES } from "../../protocol/op-codes.ts";
-import type { Touch } from "../../protocol/quorum-packets.ts";
 import {
   REQUEST_HEAD_BYTES,
   readRequestHead,
@@ -20,12 +22,19 @@ import {
 } from "../../protocol/quorum-packets.ts";
 import type { Audit } from "../../verify.ts";
 import type { Broadcast } from "./broadcast.ts";
+import type { Forwarded } from "./forwarded-queue.ts";
 import { ForwardedQueue } from "./forwarded-queue.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import type { LearnerTable } from "./learner-table.ts";
 import { awaitsEarlierAnswers, revalidationWaits } from "./revalidation.ts";
 
 const NO_BYTES = new Uint8Array(0);
+/** The share of the process's memory that the writes which wait may take. A large one beyond it fails. */
+const QUEUE_SHARE = 1 / 4;
+/** At most one refusal is logged in this time. */
+const LOG_INTERVAL: Millis = 10_000;
+/** The owner of no session. */
+const FORMER_OWNER = {};
 
 export class LearnerRequests {
   readonly #state: ServerState;
@@ -33,6 +42,7 @@ export class LearnerRequests {
   readonly #table: LearnerTable;
   readonly #reader: Reader;
   readonly #queues = new Map<LearnerLink, ForwardedQueue>();
+  #loggedAt: Millis = -Infinity;
 
   constructor(state: ServerState, broadcast: Broadcast, table: LearnerTable) {
     this.#state = state;
@@ -51,13 +61,11 @@ export class LearnerRequests {
     request.ids = authinfo;
     request.owner = link.owner;
     const queue = this.#queueOf(link);
-    const isWrite = WRITES.has(type);
-    if (queue.isEmpty && !(isWrite && queue.budget.isFull)) {
-      if (isWrite) queue.budget.charge(request, data.length);
+    if (queue.oldest === undefined && queue.hasRoomFor(request)) {
+      if (WRITES.has(type)) queue.budget.charge(request, data.length);
       return this.submit(cx, link, request, body);
     }
-    this.#enqueue(link, request, new Uint8Array(data.subarray(body.offset)));
-    this.#state.sessions.heardThrough(link.owner, session, cx.now);
+    this.#enqueue(cx, queue, request, data.subarray(body.offset));
     return undefined;
   }
 
@@ -67,16 +75,41 @@ export class LearnerRequests {
     return queue;
   }
 
-  #enqueue(link: LearnerLink, request: Request, body: Uint8Array): void {
-    const queue = this.#queueOf(link);
+  #enqueue(cx: Context, queue: ForwardedQueue, request: Request, body: Uint8Array): void {
+    const { limits, stats, sessions } = this.#state;
     const isWrite = WRITES.has(request.type);
-    this.#state.limits.crossed?.("forwardedWriteWaits");
-    if (isWrite) this.#state.stats.count("write_waits_count");
-    const take = (then: Context): string | undefined => {
-      if (isWrite) queue.budget.charge(request, REQUEST_HEAD_BYTES + body.length);
-      return this.submit(then, link, request, this.#reader.reset(body, 0, body.length));
-    };
-    queue.push({ session: request.session, isWrite, take });
+    limits.crossed?.("forwardedWriteWaits");
+    if (isWrite) stats.count("write_waits_count");
+    const isKept = !isWrite || body.length < limits.largeWriteBytes || this.#hasMemory(cx);
+    const moves = sessions.get(request.session)?.moves ?? 0;
+    queue.push({ request, body: isKept ? new Uint8Array(body) : undefined, moves });
+    sessions.heardThrough(request.owner, request.session, cx.now);
+  }
+
+  /** A failed write costs less than a leader that is killed for its memory. */
+  #hasMemory(cx: Context): boolean {
+    const queuedBytes = this.#queues.values().reduce((sum, { bytes }) => sum + bytes, 0);
+    if (queuedBytes < QUEUE_SHARE * (this.#state.config.description.memoryLimit?.() ?? Infinity)) return true;
+    if (cx.now < this.#loggedAt + LOG_INTERVAL) return false;
+    this.#loggedAt = cx.now;
+    cx.facts.log("error", "refused a forwarded write, because those that wait take a quarter of the memory", {
+      queuedBytes,
+      advice: `lower globalOutstandingLimit on the members that forward them; follow ${cite("waitingWriters")}`,
+    });
+    return false;
+  }
+
+  #take(cx: Context, link: LearnerLink, { request, body, moves }: Forwarded): string | undefined {
+    if (body === undefined) return void this.#broadcast.prepare.refuse(cx, request, Code.SYSTEMERROR);
+    // Its client has left that connection, and may have written elsewhere before it returned to this learner.
+    if ((this.#state.sessions.get(request.session)?.moves ?? moves) !== moves) request.owner = FORMER_OWNER;
+    if (WRITES.has(request.type)) this.#queueOf(link).budget.charge(request, REQUEST_HEAD_BYTES + body.length);
+    return this.submit(cx, link, request, this.#reader.reset(body, 0, body.length));
+  }
+
+  /** When the oldest request that waits has arrived. Infinity if none waits. */
+  get waitingSince(): Millis {
+    return Math.min(...this.#queues.values().map(({ oldest }) => oldest?.receivedAt ?? Infinity));
   }
 
   /** Takes the requests that have waited for room. `refuse` closes a connection. */
@@ -86,7 +119,7 @@ export class LearnerRequests {
       while (link.isLive && this.#broadcast.ending === undefined) {
         const next = queue.shiftDue();
         if (next === undefined) break;
-        const problem = next.take(cx);
+        const problem = this.#take(cx, link, next);
         if (problem !== undefined) refuse(link, problem);
       }
     }
@@ -129,15 +162,7 @@ export class LearnerRequests {
   onRevalidate(cx: Context, link: LearnerLink): string | undefined {
     const asked = readRevalidate(link.stream.data);
     if (asked === undefined) return invalid(cx, "message", "its REVALIDATE packet cannot be decoded");
-    const queue = this.#queueOf(link);
-    // Apache's follower needs its answers in order: see revalidation.ts.
-    if (queue.has(asked.id) || (!link.isVivarium && !queue.isEmpty))
-      queue.push({ session: asked.id, isWrite: false, take: (then) => this.#revalidate(then, link, asked) });
-    else this.#revalidate(cx, link, asked);
-    return undefined;
-  }
-
-  #revalidate(cx: Context, link: LearnerLink, { id, timeout }: Touch): undefined {
+    const { id, timeout } = asked;
     const reopen = ({ now }: Context): boolean =>
       this.#state.sessions.reopen(id, Math.max(0, timeout), link.owner, now);
     const wait = (answer: (then: Context) => void): void =>

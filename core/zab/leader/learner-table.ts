@@ -167,7 +167,8 @@ export class LearnerTable {
   feedLagging(cx: Context, isLast: boolean = false): void {
     for (const link of this.#lagging) {
       const feed = link.feed!;
-      if ((isLast || !feed.isBlocked) && feed.send(cx, isLast ? Infinity : this.#queueMax)) this.#endLag(link);
+      if (feed.isBlocked && !isLast) continue;
+      if (feed.send(cx, isLast ? Infinity : this.#queueMax, this.#lagging.length)) this.#endLag(link);
     }
   }
 
