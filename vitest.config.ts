@@ -41,7 +41,8 @@ export const QUICK_LOADING = `--import=${pathToFileURL(OWN_IMPORTS).href}`;
  * runner still loads the sources where it must know them: in watch mode, and for coverage.
  */
 export const productModules: Plugin = {
-  name: "product-modules",
+  // Vitest caches resolved imports under the names of the plugins.
+  name: USES_BUILD ? "product-build" : "product-sources",
   enforce: "pre",
   config: () => {
     const isPlainRun = process.argv.includes("run") && !process.argv.some((word) => word.startsWith("--coverage"));

@@ -103,6 +103,44 @@ groups:
         annotations:
           summary: "fsync takes {{ $value }} ms on {{ $labels.instance }}"
           runbook: docs/runbooks/slow-requests.md
+      - alert: ZooKeeperWritersWait
+        # A burst makes writers wait for moments.
+        expr: rate(write_waits_count{job="zookeeper"}[2m]) > 0 or waiting_writers{job="zookeeper"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Clients of {{ $labels.instance }} send more writes than the ensemble commits"
+          runbook: docs/runbooks/overload.md#writers-wait
+      - alert: ZooKeeperMemberDropped
+        expr: increase(learner_drop_count{job="zookeeper"}[30m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader {{ $labels.instance }} has dropped a member; its log says which, and why"
+          runbook: docs/runbooks/overload.md#a-member-is-dropped
+      - alert: ZooKeeperElectionsRepeat
+        # Each leader has a new epoch. A rolling restart causes elections too, and resets the counter of each member.
+        expr: >-
+          max_over_time(epochs_left{job="zookeeper"}[30m]) - epochs_left >= 3
+          unless resets(event_loop_lag_ms_count[30m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has seen three elections or more in half an hour"
+          runbook: docs/runbooks/overload.md#elections-repeat
+      - alert: ZooKeeperTreeFull
+        expr: increase(tree_growth_refused_count{job="zookeeper"}[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes that would enlarge the tree"
+          runbook: docs/runbooks/resources.md#a-full-tree
+      - alert: ZooKeeperTreeLarge
+        expr: >-
+          tree_copy_bytes{job="zookeeper"} > 0.8 * tree_limit_bytes
+          or acl_bytes{job="zookeeper"} > 0.8 * acl_limit_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The tree of {{ $labels.instance }} nears the size at which it stops growing"
+          runbook: docs/runbooks/resources.md#a-full-tree
       - alert: ZooKeeperDigestMismatch
         # While the trees differ, every transaction counts.
         expr: >

@@ -51,6 +51,12 @@ export function treeBoundsOf({ maxTreeBytes, description }: ServerConfig): TreeB
   };
 }
 
+/** Whether a second copy of the tree would end the process. Memory that deleted nodes have left may count as used. */
+export function lacksRoomForCopy({ config, tree }: ServerState): boolean {
+  const { used = 0, limit = Infinity } = config.description.memory?.() ?? {};
+  return used + tree.memoryBytes > limit && PROCESS_BYTES + 2 * tree.memoryBytes > limit;
+}
+
 /** A change of both figures. */
 class Growth {
   tree = 0;

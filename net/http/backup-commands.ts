@@ -1,7 +1,9 @@
 /** The AdminServer's `snapshot` and `restore` (Java: Commands). An image is an in-memory copy of the database. */
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
+import { cite } from "../../core/base/manual.ts";
 import { formatZxid } from "../../core/base/zxid.ts";
+import { lacksRoomForCopy } from "../../core/pipeline/tree-bound.ts";
 import type { Image } from "../../core/storage/rewrite/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { decodeImage, encodeImage, takeImage } from "../backup/image.ts";
@@ -72,6 +74,8 @@ function stillServes({ instance, state }: ServingCall): boolean {
 }
 
 async function streamSnapshot(call: ServingCall, { idleTimeout }: AdminSettings): Promise<Fields> {
+  if (lacksRoomForCopy(call.state))
+    throw new CommandError(503, `The memory has no room for a copy of the tree; follow ${cite("copyFiles")}`);
   const image = await takeImage(call.state, () => stillServes(call));
   await authorizeDownload(call, image.tree);
   // Encoded twice, so that the size is known without buffering the file.

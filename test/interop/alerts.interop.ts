@@ -85,6 +85,11 @@ const COURSES = {
   FilesKept: { kept_files_bytes: "0+0x129 9+0x150" },
   KeptFilesLarge: { kept_files_bytes: [0, 2 ** 31, 9] },
   SlowFsync: { fsynctime: [1, 200, 1] },
+  WritersWait: { write_waits_count: [0, 50, 0], waiting_writers: [0, 9, 0] },
+  MemberDropped: { learner_drop_count: [0, 1, 0] },
+  ElectionsRepeat: { epochs_left: "900+0x69 900-1x69 830+0x140" },
+  TreeFull: { tree_growth_refused_count: [0, 1, 0] },
+  TreeLarge: { tree_copy_bytes: [1, 9, 9], tree_limit_bytes: [10, 10, 20] },
   // These are a follower's, whose leader had the wrong tree and was replaced.
   DigestMismatch: { digest_mismatches_count: [0, 1, 0] },
   SequenceCounterHigh: { sequence_counter_max: [0, 2 ** 30, 0] },
@@ -135,6 +140,15 @@ test("an alert fires for what preceded the first scrape, and for a second start 
   expectAlert("ZooKeeperRepair", [[{ repairs_started: "1+0x10" }, true]]);
   const restarted = { repairs_started: "1+0x80", event_loop_lag_ms_count: "0+600x69 0+600x10" };
   expectAlert("ZooKeeperRepair", [[restarted, true]], "80m");
+});
+
+test("the elections of a rolling restart and a short burst of writes fire no alert", () => {
+  const epochs_left = "900+0x4 899 898 897+0x3";
+  expectAlert("ZooKeeperElectionsRepeat", [
+    [{ epochs_left, event_loop_lag_ms_count: "0+600x10" }, true],
+    [{ epochs_left, event_loop_lag_ms_count: "0+600x5 0+600x4" }, false],
+  ]);
+  expectAlert("ZooKeeperWritersWait", [[{ write_waits_count: "0+0x4 900+0x9 1800+0x5" }, false]], "20m");
 });
 
 test("the alert for a history that is set aside also fires for a release without the gauge of its size", () => {

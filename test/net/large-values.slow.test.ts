@@ -1,5 +1,4 @@
 /** Servers reuse the buffers of txns, values, sends and appends. No byte of one value may ever show in another. */
-import { spawn } from "node:child_process";
 import { createCipheriv } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
@@ -15,14 +14,12 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import { Slab } from "../../core/tree/slab.ts";
 import { connect } from "../../net/client/client.ts";
-import { freePort } from "../../real/servers/free-port.ts";
 import { testWith } from "../support/features.ts";
 import { Inbox } from "../support/inbox.ts";
-import { COMMAND } from "../support/project.ts";
 import { connectFrame, readBody, requestFrame } from "../support/raw-client.ts";
 import { fullOnly, sized } from "../support/size.ts";
 import { filesOf } from "./changed-files.ts";
-import { Site, certificate, eventually, leaderFirst, threeSites } from "./site.ts";
+import { Site, certificate, eventually, leaderFirst, serveApart, threeSites } from "./site.ts";
 
 const PATHS = Array.from({ length: 16 }, (_, i) => `/value-${i.toString(16)}`);
 const HEADER_BYTES = 16;
@@ -47,16 +44,6 @@ function checksumOf(path, value) {
   return sum.subarray(0, value.length);
 }
 const isIntact = (path, value) => value.length > 0 && checksumOf(path, value).equals(value.subarray(0, 4));
-
-/** Starts the site's server as a process of its own, which can be paused. */
-function serve(site) {
-  const child = spawn(process.execPath, [COMMAND, "serve", site.file]);
-  const exited = once(child, "exit");
-  for (const output of [child.stdout, child.stderr]) output.on("data", (text) => (site.log += text));
-  const end = (signal) => (child.kill(signal), exited);
-  onTestFinished(() => end("SIGKILL"));
-  Object.assign(site, { child, end });
-}
 
 /** Asks for more than the kernel's buffers hold, and reads only once `delay` is over. Returns the damaged paths. */
 async function readSlowly({ server }, secure, delay) {
@@ -109,10 +96,7 @@ testWith("POSIX signals").each([["without TLS", undefined], ...fullOnly(["with T
       "syncLimit=30",
       "maxSessionTimeout=120000",
     ]);
-    for (const site of sites) {
-      site.server = { clientPort: await freePort() };
-      serve(site.add(`clientPort=${site.server.clientPort}`));
-    }
+    for (const site of sites) await serveApart(site);
     const [leader, steady, faulty] = await leaderFirst(sites);
     const open = ({ server }) => connect(`127.0.0.1:${server.clientPort}`, { tls: secure, sessionTimeout: 120_000 });
     const writers = [await open(leader), await open(steady)];
@@ -137,7 +121,7 @@ testWith("POSIX signals").each([["without TLS", undefined], ...fullOnly(["with T
       faulty.child.kill("SIGCONT");
       await write(8);
       await Promise.all([write(round % 2 === 0 ? 4 : 36), faulty.end("SIGKILL")]);
-      serve(faulty);
+      await serveApart(faulty);
       await Promise.all([write(8), leaderFirst(sites)]);
     }
     for (const zk of writers) await zk.close();

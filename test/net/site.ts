@@ -1,5 +1,6 @@
 /** Real servers in this process, on loopback, configured through files as an operator would. Cleans up after each test. */
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import fs from "node:fs";
 import https from "node:https";
 import net from "node:net";
@@ -113,6 +114,18 @@ export class Site {
   word(word: string): Promise<string> {
     return text(net.connect(this.server.clientPort!, "127.0.0.1").end(word));
   }
+}
+
+/** Starts the site's server as a process of its own, which can be paused. Adds `child` and `end(signal)` to the site. */
+export async function serveApart(site: Site): Promise<void> {
+  site.server ??= { clientPort: await freePort() };
+  site.add(`clientPort=${site.server.clientPort}`);
+  const child = spawn(process.execPath, [COMMAND, "serve", site.file]);
+  const exited = once(child, "exit");
+  for (const output of [child.stdout, child.stderr]) output.on("data", (chunk) => (site.log += chunk));
+  const end = (signal) => (child.kill(signal), exited);
+  onTestFinished(() => end("SIGKILL"));
+  Object.assign(site, { child, end });
 }
 
 /** Three members, not yet started. */

@@ -2,7 +2,7 @@
 const DAY = 86_400_000;
 
 function statusWith(description: object, { acceptedEpoch = 1, counter = 0 } = {}) {
-  const tree = { approximateDataSize: 50, nodeCount: 1, busyParents: [1], cversion: () => counter, path: () => "/a" };
+  const tree = { memoryBytes: 300, busyParents: [1], cversion: () => counter, path: () => "/a" };
   const config = { description: { dataDir: "/data", dataLogDir: "/log", ...description } };
   return { config, state: { tree, config }, acceptedEpoch };
 }

@@ -103,11 +103,11 @@ function learn(bed: Testbed, settings: { snapshotSizeFactor: number; forceSnapsh
     });
     expectPacket(learner.sendBytes(packet(T.revalidate, -1, [1n, 1000])), packet(T.revalidate, -1, [1n, false]));
     expectPacket(learner.sendBytes(packet(T.request, -1, [1n, 1, OpCode.sync])), packet(T.sync, 0));
-    misbehave(bed, learner, observes, write);
+    misbehave(bed, learner, write);
   }
 }
 
-function misbehave(bed: Testbed, learner: ProbeConnection, observes: boolean, write: () => number): void {
+function misbehave(bed: Testbed, learner: ProbeConnection, write: () => number): void {
   const isClosed = (): boolean => learner.state === "closed";
   const how = pick(bed.prng, ["silence", "no acknowledgements", "a wrong packet", "a wrong packet"]);
   if (how === "silence") {
@@ -121,7 +121,8 @@ function misbehave(bed: Testbed, learner: ProbeConnection, observes: boolean, wr
       learner.sendBytes(packet(T.ping, 0, []));
       bed.host.wait(TICK);
     }
-    return expectEqual("whether it drops a learner that acknowledges nothing", isClosed(), !observes);
+    // An observer acknowledges with the zxid of the ping that it answers.
+    return expectEqual("whether it drops a learner that acknowledges nothing", isClosed(), true);
   }
   const mistake = pick(bed.prng, [
     pick(bed.prng, MALFORMED_PACKETS),

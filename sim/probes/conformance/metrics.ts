@@ -108,7 +108,9 @@ export function probeMetrics(bed: Testbed): void {
     max_connection_memory_bytes: watchBytes,
     connection_memory_bytes: watchBytes + "mntr".length,
     approximate_data_size: "//zookeeper/zookeeper/quota/zookeeper/config/m/m/f".length + configBytes + data,
-    tree_copy_bytes: valueOf("approximate_data_size") + 6 * 250,
+    // The open ACL, and that of /zookeeper/config.
+    acl_bytes: 2 * (256 + 128 + 3 * "worldanyone".length),
+    tree_copy_bytes: valueOf("approximate_data_size") + 6 * 250 + valueOf("acl_bytes"),
     epochs_left: 2 ** 21 - 1 - epochOf(client.zxid as Zxid),
     uptime: [SETTLING, bed.host.now - began + DELIVERY],
     sync_processor_request_queued: txns,

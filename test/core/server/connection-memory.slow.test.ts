@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { QUEUED_REQUEST_BYTES } from "../../../core/limits.ts";
+import { limitsOf, QUEUED_REQUEST_BYTES } from "../../../core/limits.ts";
 import { watchBytesMax } from "../../../core/pipeline/watch-limit.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
@@ -98,20 +98,22 @@ test("watches: a client that keeps reconnecting does not add them faster than th
   expect(counts).toEqual(counts.map(() => 5000));
 });
 
+const WRITES_BYTES = limitsOf(DEFAULT_SERVER_CONFIG).writesInFlightBytes;
+
 test.each([
-  ["writes", {}, 1, OpCode.setData, writing(1_000_000), 40],
-  ["writes in the throttle", { requestThrottleLimit: 2 }, 1, OpCode.setData, writing(1_000_000), 40],
-  ["small writes with negative xids", {}, -100, OpCode.setData, writing(0), 40_000],
-  ["reads behind a write", {}, 1, OpCode.exists, readBody("/".padEnd(1_000_000, "x")), 24],
-])("queued requests: %s are bounded in bytes, and all are answered", (_, config, xid, type, body, count) => {
+  ["writes", {}, 1, OpCode.setData, writing(1_000_000), 40, WRITES_BYTES],
+  ["writes in the throttle", { requestThrottleLimit: 2 }, 1, OpCode.setData, writing(1_000_000), 40, WRITES_BYTES],
+  ["small writes with negative xids", {}, -100, OpCode.setData, writing(0), 40_000, WRITES_BYTES],
+  ["reads behind a write", {}, 1, OpCode.exists, readBody("/".padEnd(1_000_000, "x")), 24, QUEUED_REQUEST_BYTES],
+])("queued requests: %s are bounded in bytes, and all are answered", (_, config, xid, type, body, count, bound) => {
   const { bench, client, other } = start(config);
   client.created("/a");
   bench.diskHeld = true;
   client.send(OpCode.setData, writing(0), xid);
   for (let i = 0; i < count; i++) client.send(type, body, xid);
   expect(bench.state.stats.inProcess).toBeLessThan(count);
-  expect(metric(bench, "connection_memory_bytes")).toBeGreaterThan(QUEUED_REQUEST_BYTES);
-  expect(metric(bench, "connection_memory_bytes")).toBeLessThan(QUEUED_REQUEST_BYTES + 3 * MIB);
+  expect(metric(bench, "connection_memory_bytes")).toBeGreaterThan(bound - MIB);
+  expect(metric(bench, "connection_memory_bytes")).toBeLessThan(bound + 3 * MIB);
   bench.diskHeld = false;
   bench.pass(10);
   expect([client.take().length, metric(bench, "connection_memory_bytes"), other.ping().err]).toEqual([count + 1, 0, 0]);

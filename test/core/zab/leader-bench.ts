@@ -244,7 +244,7 @@ export function established(options?: BenchOptions) {
 export function chat(bench: LeaderBench, ticks: number, ...learners: ScriptedLearner[]): void {
   for (let i = 0; i < ticks; i++) {
     bench.pass(TICK);
-    for (const learner of learners) learner.say((w) => writePingReply(w, z("1:0"), []));
+    for (const learner of learners) learner.say((w) => writePingReply(w, learner.pinged, []));
   }
 }
 
@@ -274,6 +274,8 @@ export class ScriptedLearner {
   /** Its history, as a learner of ours keeps it: zxids, and how many of them are committed. */
   history: Zxid[] = [];
   committed: Zxid = 0 as Zxid;
+  /** The zxid of the last ping, which an answer repeats. */
+  pinged: Zxid = z("1:0");
   lastData: Uint8Array | null = null;
   wasCut = false;
   #waiting: Uint8Array[] = [];
@@ -387,6 +389,9 @@ export class ScriptedLearner {
         return;
       case PacketType.commit:
         this.committed = zxid;
+        return;
+      case PacketType.ping:
+        this.pinged = Math.max(this.pinged, zxid) as Zxid;
         return;
       case PacketType.newLeader:
         this.#newLeader = zxid;

@@ -325,8 +325,7 @@ test.each(["0:0", "1:1", "1:31"])("catch-up: a stalled learner at %s gets little
   // Its ACK does not make it look as if it had caught up.
   stalled.ack(z("1:60"));
   expect(bench.leader.describe().learners[1]).toMatchObject({ id: 2, acknowledged: 0 });
-  stalled.unread = bench.ensemble.learnerQueueBytes + 1;
-  bench.pass(TICK);
+  bench.pass((bench.ensemble.initLimit + 1) * TICK);
   expect(stalled.closed).toBe(true);
 });
 

@@ -258,39 +258,6 @@ describe("timeouts", () => {
     expect(bench.journal.at(-1)).toBe("closing a learner's connection: it does not acknowledge what is proposed");
   });
 
-  test("a learner whose send queue grows too large is dropped, and resynchronized when it reconnects", () => {
-    const { bench, one, two } = established({ ensemble: { learnerQueueBytes: 1_000_000 } });
-    one.stalled = true;
-    const data = new Uint8Array(100_000);
-    for (let i = 1; !one.closed; i++) {
-      expect(i).toBeLessThan(40);
-      bench.create(`/${i}`, data);
-      bench.run();
-      two.ack(z(`1:${i}`));
-    }
-    expect(bench.journal).toContain("closing a learner's connection: its send queue is full");
-    expect([bench.left, two.closed]).toEqual([undefined, false]);
-  });
-
-  test("a leader steps down if its disk falls too far behind, and not if the disk keeps up", () => {
-    const { bench, one, two } = established({ ensemble: { learnerQueueBytes: 1_000_000 } });
-    const data = new Uint8Array(100_000);
-    const write = (i: number): void => {
-      const request = bench.create(`/${i}`, data);
-      for (const learner of [one, two]) learner.ack(request.zxid);
-    };
-    for (let i = 1; i <= 40; i++) {
-      write(i);
-      // At first the disk catches up now and then. Later it is always one sync behind.
-      bench.diskHeld = i > 18;
-      if (bench.diskHeld && bench.pendingCount > 0) bench.completeDisk();
-      if (bench.diskHeld || i % 9 === 0) bench.run();
-    }
-    expect(bench.left).toBe(undefined);
-    for (let i = 41; i <= 60; i++) write(i);
-    expect(bench.left).toBe("the leader's own disk is too far behind");
-  });
-
   test("a learner receives its own packets and broadcast packets in the order in which they were sent", () => {
     const { bench, one } = established();
     const late = bench.join(9, { until: "promised" });

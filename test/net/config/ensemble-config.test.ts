@@ -143,10 +143,15 @@ test("a missing ensemble setting is named in the error", () => {
   expect(complaint(["standaloneEnabled=false"])).toMatch(/^zoo\.cfg:2: standaloneEnabled: false needs members; add/);
 });
 
+test("a learnerQueueBytes above the range is told the whole range", () => {
+  const { warnings } = read([...LIMITS, ...THREE, `learnerQueueBytes=${2 ** 31}`]);
+  expect(warnings.join()).toMatch(/learnerQueueBytes.* from 65536 to 2147483647/);
+});
+
 test("an invalid server line is named in the error", () => {
   expect(complaint([...LIMITS, ...THREE, "server.4=d:2888"])).toMatch(/^zoo\.cfg:7: server\.4: .*election port/);
   expect(complaint([...LIMITS, ...THREE, "leader.maxConcurrentDiffSyncs=0"])).toMatch(
-    /^zoo\.cfg:7: leader\.maxConcurrentDiffSyncs: "0" is not a whole number of learners of at least 1/,
+    /^zoo\.cfg:7: leader\.maxConcurrentDiffSyncs: "0" is not a whole number of learners from 1 to 2147483647/,
   );
   expect(complaint([...LIMITS, ...THREE, "weight.1=heavy"])).toMatch(/^zoo\.cfg:7: weight\.1: "heavy" is not a weight/);
   expect(complaint([...LIMITS, "server.1=a:1:2:observer"])).toMatch(/^zoo\.cfg:4: server\.1: no server votes/);

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import os from "node:os";
 import { expect, test } from "vitest";
-import { memoryGauge } from "../../../net/system/memory.ts";
+import { memoryGauge, memoryLimitGauge } from "../../../net/system/memory.ts";
 import { moduleUrl } from "../../support/project.ts";
 
 const LIMIT = 2 ** 28;
@@ -25,6 +25,20 @@ test.each([
   ["4:memory:/\n", { "memory/memory.limit_in_bytes": "9223372036854771712" }],
 ])("without a limit, memory is measured against the machine's (%#)", (groups, files) => {
   expect(gaugeWith(groups, files)!.limit).toBe(os.totalmem());
+});
+
+test("the limit for the tree is the lowest one, and a ulimit loses the address space that Node has reserved", () => {
+  const limitWith = (ulimit) =>
+    memoryLimitGauge(
+      (file) =>
+        ({
+          "/proc/self/cgroup": "0::/\n",
+          "/sys/fs/cgroup/memory.max": `${LIMIT}\n`,
+          "/proc/self/limits": `Max address space  ${ulimit}  unlimited  bytes\n`,
+          "/proc/self/status": "VmSize:\t 1049600 kB\nVmRSS:\t 1024 kB\n",
+        })[file] ?? "",
+    )();
+  expect([limitWith("unlimited"), limitWith(2 ** 30 + LIMIT / 2)]).toEqual([LIMIT, LIMIT / 2]);
 });
 
 test.each([
