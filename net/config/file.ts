@@ -371,7 +371,7 @@ function finish(
   };
 }
 
-/** A learner's send queue must hold the largest txn and one catch-up batch. */
+/** The committed txns in memory must hold the largest txn and one catch-up batch. */
 function withMinimumQueue(ensemble: EnsembleConfig, txnBytesMax: number): EnsembleConfig {
   const least = 2 * txnBytesMax + 2 * CATCH_UP_QUEUE_BYTES;
   return { ...ensemble, learnerQueueBytes: Math.max(ensemble.learnerQueueBytes, least) };

@@ -207,7 +207,7 @@ const LIMITS: readonly KeyRow[] = [
     "globalOutstandingLimit",
     "globalOutstandingLimit",
     integer("requests", 1000, 1),
-    "requests in process before all connections wait",
+    "requests in process from which connections wait; one that has less than an equal share of them goes on, so there can be twice as many",
   ),
   server(
     "slowRequestThresholdMs",

@@ -173,7 +173,7 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     faults: ({ clients, at }) => [faultAt(at, { kind: "cut", from: pick(prng, clients), to: "servers", how: "half" })],
   }),
   "slow learners": (prng) => ({
-    // As on a real server, the queue holds a batch of a DIFF, and the largest packet: a lineage of up to 1,400 bytes.
+    // Memory has few txns, so a learner that lags is soon fed from the log.
     ensemble: { learnerQueueBytes: 1500 + prng.below(1000), syncLimit: 4 },
     limits: { learnerBatchBytes: 64, learnerBacklogBytes: 200, catchUpBytesPerEvent: 200, catchUpQueueBytes: 300 },
     isNarrow: true,

@@ -37,7 +37,7 @@ const READER_KINDS: readonly Kind[] = [
   "manyWatches",
 ];
 const CHROOT = "/d0";
-/** A real server raises `learnerQueueBytes` until a learner's queue holds this many writes of the maximum size. */
+/** A real server raises `learnerQueueBytes` until it holds this many writes of the maximum size. */
 const WRITES_PER_QUEUE = 4;
 
 /** `periods`: when the clients are busy. */

@@ -185,7 +185,7 @@ function drawSetup(
   if (limits.setWatchesWholeBytes !== undefined && (limits.turnWork ?? limits.sendQueueHighBytes) !== undefined)
     limits.setWatchesWholeBytes += 1400;
   const ensemble = { ...drawn };
-  // As on a real server, a learner's queue must hold what a synchronization sends at once. A wide window takes it all.
+  // As on a real server, `learnerQueueBytes` exceeds what a synchronization sends at once.
   if (ensemble.learnerQueueBytes !== undefined && !mayBeFuzzy) delete ensemble.learnerQueueBytes;
   if (ensemble.learnerQueueBytes !== undefined && network.window < FAST_NETWORK.window) {
     limits.catchUpBytesPerEvent = Math.min(limits.catchUpBytesPerEvent ?? Infinity, 200);
