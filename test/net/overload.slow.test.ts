@@ -19,7 +19,7 @@ async function open({ server }) {
   return Object.assign(zk, { states });
 }
 
-const lostRoles = (sites) => sites.flatMap(({ log }) => log.match(/.*(closing a learner's|no longer lead).*/g) ?? []);
+const lostRoles = (sites) => sites.flatMap(({ log }) => log.match(/.*(closing a learner's|leaving the role).*/g) ?? []);
 
 test("bursts of large writes cost no election, request or connection", { timeout: 300_000 }, async () => {
   const sites = await ensemble();
