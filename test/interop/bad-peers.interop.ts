@@ -229,10 +229,10 @@ fullTest("a member whose data directory was copied from another member rejoins",
 });
 
 fullTest(
-  "a follower that stops reading is dropped before it uses much of the leader's memory, and then catches up",
+  "a follower that stops reading keeps its role, uses little of the leader's memory, and then catches up",
   { timeout: 180_000 },
   async () => {
-    // syncLimit is a minute, so only the size of its queue can get it dropped.
+    // syncLimit is a minute.
     const { members } = await start({ config: { syncLimit: 120, learnerQueueBytes: 8 * 1024 * 1024 } });
     const leader = await ensemble!.awaitLeader(TIMEOUT);
     const follower = members.find((member) => member !== leader)!;
@@ -244,13 +244,13 @@ fullTest(
     for (let i = 0; i < 150; i++) {
       await Promise.all([0, 1, 2, 3].map(() => client.ask({ type: 5, path: "/big", data, version: -1 })));
     }
-    expect(leader.log()).toMatch(/"closing a learner's connection"/);
     const grown = residentMiB(leader) - before;
     expect(grown, "MiB for 300 MB of proposals").toBeLessThan(200);
     expect(await leader.mode()).toBe("leader");
     follower.resume();
     await client.closeSession();
     await verify();
+    expect(leader.log()).not.toMatch(/"closing a learner's connection"/);
     await load!.stop();
   },
 );

@@ -4,6 +4,7 @@ import { Mutex, ReadWriteLock } from "../../recipes/index.ts";
 import { childrenCount } from "../recipes/server.ts";
 import { ServerFixture } from "./support/fixture.ts";
 import { Process, run } from "./support/processes.ts";
+import { Site } from "../net/site.ts";
 import { repositoryPath } from "./support/servers.ts";
 
 const PARTS = [
@@ -106,3 +107,23 @@ test.for([true, false].flatMap((kazoo) => Object.keys(PATTERNS).map((kind) => ({
     expect(await read.tryAcquire()).toMatchObject({ held: true });
   },
 );
+
+const FILLER = `
+import sys
+from kazoo.client import KazooClient
+from kazoo.exceptions import SystemZookeeperError
+zk = KazooClient(sys.argv[1])
+zk.start()
+zk.ensure_path("/lock")
+try:
+    while True: last = zk.create("/node", b"x" * 10000, sequence=True)
+except SystemZookeeperError:
+    with zk.Lock("/lock"): zk.delete(last)
+    print(zk.create("/again"), zk.state)
+`;
+
+test("kazoo survives the refusal of a full tree, and can lock and delete", async () => {
+  const { server: full } = await new Site("maxTreeBytes=100000").start();
+  const { output } = await run("/usr/bin/python3", ["-c", FILLER, `127.0.0.1:${full.clientPort}`], { timeout: 60_000 });
+  expect(output.trim()).toBe("/again CONNECTED");
+});

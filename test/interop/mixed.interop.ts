@@ -3,6 +3,7 @@
  * leader failures.
  */
 import { afterEach, expect, test } from "vitest";
+import { connect } from "../../net/client/client.ts";
 import { Load, treeOf } from "../campaigns/chaos/load.ts";
 import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
@@ -362,3 +363,32 @@ fullTest.each([
   await load.stop();
   console.log(`${world.kinds.join(" ")}: ${ledger.acknowledged} writes, ${ledger.unknown} without an answer`);
 });
+
+test.each([
+  ["Vivarium", "Apache", V, A],
+  ["Apache", "Vivarium", A, V],
+])(
+  "bursts of large writes and a stalled follower cost no role, with a leader of %s and a follower of %s",
+  { timeout: 180_000 },
+  async (_leader, _follower, leaderKind, kind) => {
+    const { members } = await start([kind, V, leaderKind], { first: 3, config: { ...QUICK, syncLimit: 120 } });
+    const [follower, stalled, leader] = members as [Member, Member, Member];
+    await using zk = await connect(`127.0.0.1:${follower.clientPort}`, { sessionTimeout: 60_000 });
+    await zk.create("/state");
+    const burst = () => Promise.all(Array.from({ length: 60 }, (_, i) => zk.setData("/state", Buffer.alloc(9e5, i))));
+    for (const paused of [stalled, undefined]) {
+      paused?.pause();
+      await burst();
+      paused?.resume();
+    }
+    follower.pause();
+    await using other = await connect(`127.0.0.1:${leader.clientPort}`, { sessionTimeout: 60_000 });
+    for (let i = 0; i < 90; i++) await other.setData("/state", Buffer.alloc(9e5, i));
+    follower.resume();
+    await zk.sync("/");
+    const { stat } = await zk.getData("/state");
+    expect([stat.version, stat.mzxid - stat.czxid < 2 ** 32]).toEqual([210, true]);
+    expect(leader.log()).not.toContain("closing a learner's connection");
+    expect(ensemble!.alarms()).toEqual([]);
+  },
+);

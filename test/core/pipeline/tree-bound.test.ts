@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { treeBoundsOf } from "../../../core/pipeline/tree-bound.ts";
+import { lacksRoomForCopy, treeBoundsOf } from "../../../core/pipeline/tree-bound.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { bytesOf, createOp, deleteOp, metricsOf, RawClient } from "../../support/raw-client.ts";
@@ -106,4 +106,13 @@ test("the default bound follows the limit of the memory while the server runs, a
 test.each([1, 50, 100, 1000, 20_000])("a tree of %i MiB fits in the memory of production.md's rule", (size) => {
   const memoryLimit = () => (350 + 2 * size) * MIB;
   expect(treeBoundsOf({ ...DEFAULT_SERVER_CONFIG, ...described({ memoryLimit }) }).tree).toBeGreaterThan(size * MIB);
+});
+
+test.each([
+  ["within the rule for memory, whatever the process has left unused", 100, 540, false],
+  ["beyond the rule, while the process has room", 140, 300, false],
+  ["beyond the rule, without room", 140, 450, true],
+])("the room for a backup of a tree %s", (_, tree, used, isRefused) => {
+  const config = described({ memory: () => ({ used: used * MIB, limit: 550 * MIB }) });
+  expect(lacksRoomForCopy({ config, tree: { memoryBytes: tree * MIB } })).toBe(isRefused);
 });

@@ -24,8 +24,8 @@ test("runs under load are valid files", () => {
 
 test("a run with only load is checked to its end, and passes", () => {
   for (let seed = 1; seed <= 6; seed++) {
-    const { violation, unchecked } = runScenario(drawLoad(seed, {}, seed === 1, true).scenario);
-    expect([violation, unchecked.filter((line) => line.includes("L11"))]).toEqual([undefined, []]);
+    const { violation, uncheckedSteps = [] } = runScenario(drawLoad(seed, {}, seed === 1, true).scenario);
+    expect([violation, uncheckedSteps.filter((line) => line.includes("L11"))]).toEqual([undefined, []]);
   }
 });
 
