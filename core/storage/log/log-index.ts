@@ -82,6 +82,13 @@ export class ReadStretch {
     return new ReadStretch(reader, Math.min(last, until) as Zxid);
   }
 
+  /** Frees the bytes now. The garbage collector would let several stretches pile up. */
+  free(): void {
+    const { buffer, length } = this.#reader.bytes;
+    // A short read may share its buffer.
+    if (length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0);
+  }
+
   /** Ask in zxid order. Undefined if that txn is missing, or if it or an earlier one is damaged. */
   payloadOf(zxid: Zxid): Uint8Array | undefined {
     const reader = this.#reader;

@@ -86,17 +86,23 @@ export class LagFeed {
   send(cx: Context, queueMax: number, lagging: number): boolean {
     this.#peers = lagging;
     const { conn } = this.#link;
-    const room = queueMax - cx.queued(conn);
+    let room = queueMax - cx.queued(conn);
     let step: "written" | "waits" | "done" = "written";
-    while (step === "written" && this.#batch.length <= room) step = this.#writeNext(cx);
-    if (this.#batch.length > 0) this.#batch.send(cx, conn, 0);
-    this.#batch.clear();
+    while (step === "written" && room >= 0) {
+      step = this.#writeNext(cx);
+      const { length } = this.#batch;
+      if (step === "written" && length <= Math.min(room, this.#host.state.limits.learnerBatchBytes)) continue;
+      if (length > 0) this.#batch.send(cx, conn, 0);
+      this.#batch.clear();
+      room -= length;
+    }
     this.isBlocked = step === "written";
     return step === "done";
   }
 
   close(): void {
     this.#reading?.cancel();
+    this.#read?.free();
   }
 
   #writeNext(cx: Context): "written" | "waits" | "done" {
@@ -132,6 +138,7 @@ export class LagFeed {
     if (this.failure !== undefined) return undefined;
     if (this.#read !== undefined && zxid <= this.#read.last)
       return this.#read.payloadOf(zxid) ?? this.#fail(zxid, "that txn is missing or damaged");
+    this.#read?.free();
     this.#read = undefined;
     if (this.#reading === undefined && zxid <= log.durableZxid) this.#readLog(cx, zxid);
     return undefined;
