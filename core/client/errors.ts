@@ -105,6 +105,7 @@ export function requireOptions(options: unknown, path?: string): void {
 }
 
 const MEANINGS: Readonly<Partial<Record<CodeName, string>>> = {
+  SYSTEMERROR: "the server may be at a limit, such as that of its tree; its log or the leader's says which",
   CONNECTIONLOSS: "there is no connection",
   MARSHALLINGERROR: "the server could not decode the request",
   UNIMPLEMENTED: "the server does not offer this operation",

@@ -111,7 +111,7 @@ export class ChangeRecorder {
     const node = this.#pending.change(nodeBefore, zxid);
     node.exists = false;
     this.#pending.quotas?.onDeleted(node.path, node.dataLength);
-    this.#pending.bound.add(-nodeBytesOf(node.path, node.dataLength), 0, false);
+    this.#pending.bound.add(-nodeBytesOf(node.path, node.dataLength), 0, "none");
     this.#pending.put(node);
   }
 

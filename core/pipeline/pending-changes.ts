@@ -218,7 +218,7 @@ export class PendingChanges {
     if (nodes.length > 0) this.#closing.set(session, zxid);
     if (this.#digestEnabled) for (const node of nodes) this.digest.subtract(tree.digestOf(node));
     this.quotas?.onSessionClosed(session, nodes);
-    for (const node of nodes) this.bound.add(-NODE_BYTES - tree.pathLength(node) - tree.dataLength(node), 0, false);
+    for (const node of nodes) this.bound.add(-NODE_BYTES - tree.pathLength(node) - tree.dataLength(node), 0, "none");
     const paths: string[] = [];
     for (const before of changed.values()) {
       if (!before.exists) continue;
@@ -226,7 +226,7 @@ export class PendingChanges {
       record.exists = false;
       this.put(record);
       this.quotas?.onDeleted(record.path, record.dataLength);
-      this.bound.add(-nodeBytesOf(record.path, record.dataLength), 0, false);
+      this.bound.add(-nodeBytesOf(record.path, record.dataLength), 0, "none");
       paths.push(record.path);
     }
     return { nodes, paths };

@@ -37,11 +37,10 @@ import type { SubTxn, Txn } from "../protocol/txns.ts";
 import { TTL_MAX, writeTxn, writeTxnDigest, writeTxnHeader } from "../protocol/txns.ts";
 import { heapBytesOf, isSameAcl } from "../tree/acl-cache.ts";
 import { nextVersion } from "../tree/counters.ts";
-import { NODE_BYTES } from "../tree/data-tree.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import { OwnerKind, isExpired, ownerHigh, ownerKindOf, ownerLow, ttlOf } from "../tree/owner.ts";
-import { CONFIG_PATH, isReserved, parentPath, sequenceSuffix, topPart } from "../tree/paths.ts";
+import { CONFIG_PATH, isReserved, parentPath, QUOTA_PATH, sequenceSuffix, topPart } from "../tree/paths.ts";
 import { QuotaLog } from "./quota-log.ts";
 import { ChangeRecorder } from "./change-recorder.ts";
 import { deleteEphemerals } from "./close-session.ts";
@@ -53,10 +52,13 @@ import type { Request } from "./request.ts";
 import { LOCAL_OWNER } from "./request.ts";
 import { readFirstPath } from "./slow-log.ts";
 import type { ServerState } from "./state.ts";
+import type { Reserve } from "./tree-bound.ts";
 import { RESERVE_NODE_BYTES, TREE_IS_FULL } from "./tree-bound.ts";
 import { WriteAccess } from "./write-access.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
+
+const QUOTAS = `${QUOTA_PATH}/`;
 
 /** The next stage. */
 export interface TxnSink {
@@ -285,7 +287,8 @@ export class PrepareStage {
     const nodeBytes = nodeBytesOf(finalPath, fields.data?.length ?? 0);
     const aclBytes = this.pending.bound.useAcl(acl);
     const isTransient = type === OpCode.createContainer || (type !== OpCode.createTTL && isEphemeral(flags));
-    if (!this.#mayGrow(nodeBytes, aclBytes, isTransient && nodeBytes + aclBytes <= NODE_BYTES + RESERVE_NODE_BYTES))
+    const reserve = isTransient ? "lock" : finalPath.startsWith(QUOTAS) ? "remedy" : "none";
+    if (!this.#mayGrow(nodeBytes, aclBytes, nodeBytes + aclBytes <= RESERVE_NODE_BYTES ? reserve : "none"))
       return TREE_IS_FULL;
     return this.#changes.create(fields, finalPath, acl, parent);
   }
@@ -353,8 +356,8 @@ export class PrepareStage {
     if (version !== -1 && version !== before.version && !this.#state.bugs.versionNotChecked) return Code.BADVERSION;
     const length = data?.length ?? 0;
     if (length !== before.dataLength) {
-      const isSmall = path.length + length <= RESERVE_NODE_BYTES;
-      if (!this.#mayGrow(length - before.dataLength, 0, isSmall && this.#isSessionEphemeral(before)))
+      const isSmall = nodeBytesOf(path, length) <= RESERVE_NODE_BYTES;
+      if (!this.#mayGrow(length - before.dataLength, 0, isSmall && this.#isSessionEphemeral(before) ? "lock" : "none"))
         return TREE_IS_FULL;
     }
     return this.#changes.setData(before, data);
@@ -372,7 +375,8 @@ export class PrepareStage {
     if (version !== -1 && version !== before.aversion) return Code.BADVERSION;
     const freed =
       this.#state.tree.aclUses(before.acl) === 1 && !isSameAcl(acl, before.acl) ? heapBytesOf(before.acl) : 0;
-    if (!this.#mayGrow(0, Math.max(0, this.pending.bound.useAcl(acl) - freed), false)) return TREE_IS_FULL;
+    const aclBytes = Math.max(0, this.pending.bound.useAcl(acl) - freed);
+    if (!this.#mayGrow(0, aclBytes, aclBytes <= RESERVE_NODE_BYTES ? "remedy" : "none")) return TREE_IS_FULL;
     return this.#changes.setAcl(before, acl);
   }
 
@@ -404,9 +408,9 @@ export class PrepareStage {
   }
 
   /** Notes what an operation adds to the tree. A multi is judged after its last operation, which may free as much. */
-  #mayGrow(nodeBytes: number, aclBytes: number, mayUseReserve: boolean): boolean {
+  #mayGrow(nodeBytes: number, aclBytes: number, reserve: Reserve): boolean {
     const { bound } = this.pending;
-    bound.add(nodeBytes, aclBytes, mayUseReserve);
+    bound.add(nodeBytes, aclBytes, reserve);
     if (this.#isMulti || bound.admits()) return true;
     bound.rollback();
     return false;

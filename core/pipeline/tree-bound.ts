@@ -1,7 +1,7 @@
 /**
  * Refuses the writes that would enlarge a tree which nears the limit of its process's memory. It counts the tree's own
  * bytes and those of the pending txns, and not the process's, which stay high long after nodes were deleted. A multi is
- * judged by the sum of its parts. Small ephemeral nodes and containers may use a reserve, so that locks keep working.
+ * judged by the sum of its parts. Some small writes may use a reserve, so that locks and an operator's remedies work.
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
@@ -13,13 +13,14 @@ import type { ServerConfig } from "../config.ts";
 import { Code } from "../protocol/codes.ts";
 import type { Acl } from "../protocol/data.ts";
 import { heapBytesOf, keyOf } from "../tree/acl-cache.ts";
+import { NODE_BYTES } from "../tree/data-tree.ts";
 import type { Audit } from "../verify.ts";
 import type { ServerState } from "./state.ts";
 
 /** Not QUOTAEXCEEDED: clients from before 3.7 do not know that code, and it ends kazoo's connection thread. */
 export const TREE_IS_FULL: Code = Code.SYSTEMERROR;
-/** The most data, path and new ACL of a node that may use the reserve. */
-export const RESERVE_NODE_BYTES: number = 4096;
+/** The most that a node which uses the reserve counts, with its data, path and new ACL. */
+export const RESERVE_NODE_BYTES: number = NODE_BYTES + 4096;
 /** The reserve, as a share of each bound. */
 const RESERVE_SHARE = 1 / 16;
 /** What docs/operate/production.md leaves for the process and its writes in flight. */
@@ -30,6 +31,10 @@ const TREE_SHARE = 0.7;
 const TREE_SHARE_MIN = 1 / 8;
 /** The ACLs' share of the JavaScript heap. */
 const ACL_SHARE = 0.4;
+/** What a copy of the tree takes beside its estimate, while it is made and encoded. */
+const COPY_MARGIN_BYTES = 32 * 1024 * 1024;
+/** From this share of a bound, the server's status names it. */
+const WARNING_SHARE = 0.95;
 /** How often the limits of the process are read. They can change while it runs. */
 const READ_INTERVAL: Millis = 1000;
 /** A refused client may ask again at once, so at most one line is logged in this time. */
@@ -54,8 +59,31 @@ export function treeBoundsOf({ maxTreeBytes, description }: ServerConfig): TreeB
 /** Whether a second copy of the tree would end the process. Memory that deleted nodes have left may count as used. */
 export function lacksRoomForCopy({ config, tree }: ServerState): boolean {
   const { used = 0, limit = Infinity } = config.description.memory?.() ?? {};
-  return used + tree.memoryBytes > limit && PROCESS_BYTES + 2 * tree.memoryBytes > limit;
+  return used + tree.memoryBytes + COPY_MARGIN_BYTES > limit && PROCESS_BYTES + 2 * tree.memoryBytes > limit;
 }
+
+function remedyFor(kind: keyof TreeBytes, { maxTreeBytes }: ServerConfig): string {
+  const forTree = maxTreeBytes === undefined ? "give every member more memory" : "raise maxTreeBytes on every member";
+  const more = kind === "tree" ? forTree : "raise --max-old-space-size on every member";
+  return `delete nodes, or ${more}; follow ${cite("fullTree")}`;
+}
+
+/** For the status of a server whose tree is at or near a bound. */
+export function describeFullTree({ config, tree }: ServerState): string | undefined {
+  const [sizes, bounds] = [{ tree: tree.memoryBytes, acls: tree.aclBytes }, treeBoundsOf(config)];
+  const kind = (["tree", "acls"] as const).find((each) => sizes[each] > WARNING_SHARE * bounds[each]);
+  if (kind === undefined) return undefined;
+  const size = `${kind === "tree" ? "the tree has" : "the ACLs have"} ${sizes[kind]} bytes`;
+  return `${size}, and beyond ${bounds[kind]} this server refuses growth while it leads; ${remedyFor(kind, config)}`;
+}
+
+/**
+ * What a write may use beyond the bound:
+ * - `remedy`: the reserve. It is for a small ACL or a node of a quota.
+ * - `lock`: the reserve, and as much again in a tree that is beyond it, as after an upgrade or a restore. It is for a
+ *   small ephemeral node or container.
+ */
+export type Reserve = "none" | "remedy" | "lock";
 
 /** A change of both figures. */
 class Growth {
@@ -79,7 +107,10 @@ export class TreeBound {
   /** Of the request that is being prepared: all of its growth, and the part that may use the reserve. */
   readonly #current = new Growth();
   readonly #reserved = new Growth();
-  #wasRefused = false;
+  /** The part of that which is for locks. */
+  #lockBytes = 0;
+  /** The bound at which it was refused. */
+  #refusedAt: keyof TreeBytes | undefined;
   /** The prepared txns that change the size, and their sum. */
   readonly #txns = new Deque<TreeBytes & { readonly zxid: Zxid }>();
   readonly #pending = new Growth();
@@ -117,17 +148,28 @@ export class TreeBound {
   }
 
   /** Notes one operation of the current request. Both figures are negative for what it frees. */
-  add(nodeBytes: number, aclBytes: number, mayUseReserve: boolean): void {
+  add(nodeBytes: number, aclBytes: number, reserve: Reserve): void {
     this.#current.add(nodeBytes + aclBytes, aclBytes);
-    if (mayUseReserve && nodeBytes + aclBytes > 0) this.#reserved.add(nodeBytes + aclBytes, aclBytes);
+    if (reserve === "none" || nodeBytes + aclBytes <= 0) return;
+    this.#reserved.add(nodeBytes + aclBytes, aclBytes);
+    if (reserve === "lock") this.#lockBytes += nodeBytes + aclBytes;
   }
 
   /** Whether the tree has room for the current request. */
   admits(): boolean {
     const { tree } = this.#state;
     if (this.#current.tree <= 0 && this.#current.acls <= 0) return true;
-    this.#wasRefused = !this.#fits("tree", tree.memoryBytes) || !this.#fits("acls", tree.aclBytes);
-    return !this.#wasRefused;
+    if (!this.#fits("tree", tree.memoryBytes) && !this.#fitsAsLock()) this.#refusedAt = "tree";
+    else if (!this.#fits("acls", tree.aclBytes)) this.#refusedAt = "acls";
+    return this.#refusedAt === undefined;
+  }
+
+  /** The tree does not sum the bytes of its locks, so each counts with the most that it may have. */
+  #fitsAsLock(): boolean {
+    const { ephemeralCount, containerCount } = this.#state.tree;
+    const growth = this.#current.tree;
+    const used = (ephemeralCount + containerCount) * RESERVE_NODE_BYTES + Math.max(0, this.#pending.tree);
+    return growth <= this.#lockBytes && used + growth <= RESERVE_SHARE * this.#bounds.tree;
   }
 
   #fits(kind: keyof TreeBytes, applied: number): boolean {
@@ -151,23 +193,23 @@ export class TreeBound {
     }
     this.#current.clear();
     this.#reserved.clear();
+    this.#lockBytes = 0;
     if (this.#currentAcls.length > 0) this.#currentAcls.length = 0;
-    if (this.#wasRefused) this.#onRefused(cx);
+    if (this.#refusedAt !== undefined) this.#onRefused(cx, this.#refusedAt);
   }
 
-  #onRefused(cx: Context): void {
-    const { stats, limits, tree } = this.#state;
-    this.#wasRefused = false;
+  #onRefused(cx: Context, kind: keyof TreeBytes): void {
+    const { stats, limits, tree, config } = this.#state;
+    this.#refusedAt = undefined;
     stats.count("tree_growth_refused_count");
     limits.crossed?.("maxTreeBytes");
     if (cx.now < this.#loggedAt + LOG_INTERVAL) return;
     this.#loggedAt = cx.now;
-    cx.facts.log("error", "refused a write that would enlarge the tree, which nears the limit of the memory", {
-      treeBytes: tree.memoryBytes,
-      maxTreeBytes: this.#bounds.tree,
-      aclBytes: tree.aclBytes,
-      maxAclBytes: this.#bounds.acls,
-      advice: `delete nodes, or give every member more memory; follow ${cite("fullTree")}`,
+    cx.facts.log("error", "refused a write that would enlarge the tree beyond its bound", {
+      ...(kind === "tree"
+        ? { treeBytes: tree.memoryBytes, maxTreeBytes: this.#bounds.tree }
+        : { aclBytes: tree.aclBytes, maxAclBytes: this.#bounds.acls }),
+      advice: remedyFor(kind, config),
     });
   }
 

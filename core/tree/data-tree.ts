@@ -264,6 +264,9 @@ export class DataTree implements CursorSource {
   get ephemeralCount(): number {
     return this.#state.owners.ephemeralCount;
   }
+  get containerCount(): number {
+    return this.#state.owners.containerCount;
+  }
   /** Path and data bytes as ZooKeeper reports them: the root's second name `/` counts too. */
   get approximateDataSize(): number {
     return this.#state.pathBytes + this.#state.nodes.usage(ROOT).bytes + 1;

@@ -26,6 +26,7 @@ export class OwnerLists {
   /** The next node of each iteration of {@link slicesOf} that is in progress. */
   readonly #sliceCursors: { at: NodeRef }[] = [];
   ephemeralCount = 0;
+  containerCount = 0;
   readonly ttlChanges: { added: number; removed: number } = { added: 0, removed: 0 };
 
   constructor(table: NodeTable, options: OwnerOptions) {
@@ -41,6 +42,7 @@ export class OwnerLists {
     const kind = this.kindOf(n);
     if (kind === OwnerKind.none) return;
     if (kind === OwnerKind.session) this.ephemeralCount++;
+    if (kind === OwnerKind.container) this.containerCount++;
     if (kind === OwnerKind.ttl) this.ttlChanges.added++;
     const first = this.#first(n, kind);
     this.#table.setInt(n, OWNER_NEXT, first);
@@ -53,6 +55,7 @@ export class OwnerLists {
     const kind = this.kindOf(n);
     if (kind === OwnerKind.none) return;
     if (kind === OwnerKind.session) this.ephemeralCount--;
+    if (kind === OwnerKind.container) this.containerCount--;
     if (kind === OwnerKind.ttl) this.ttlChanges.removed++;
     const next = this.#table.ref(n, OWNER_NEXT);
     const previous = this.#table.ref(n, OWNER_PREVIOUS);
@@ -145,6 +148,8 @@ export class OwnerLists {
       ephemerals.map((n) => this.#owner(n)),
     );
     audit.equal("the number of ephemerals", this.ephemeralCount, ephemerals.length);
+    const containers = owned.filter((n) => this.kindOf(n) === OwnerKind.container);
+    audit.equal("the number of containers", this.containerCount, containers.length);
     audit.cursors("lists of ephemerals", this.#sliceCursors.length);
     for (const at of [this.#cursor, ...this.#sliceCursors.map((cursor) => cursor.at)])
       audit.holds(at === NO_NODE || owned.includes(at), "a cursor in the list of an owner is at a node");

@@ -18,6 +18,7 @@ import {
   list,
   listenHost,
   milliseconds,
+  offOrAtLeast,
   oneOf,
   tcpPort,
   text,
@@ -107,9 +108,9 @@ const SESSIONS: readonly KeyRow[] = [
   ),
   row(
     "maxTreeBytes",
-    integer("bytes", 2_000_000_000, 0, Number.MAX_SAFE_INTEGER),
+    offOrAtLeast("bytes", 2_000_000_000, 65_536),
     "70 % of the memory limit above 350 MiB, and at least an eighth of that limit",
-    "a write that would take the tree beyond this size fails with SYSTEMERROR; each node counts as 250 bytes plus its path and data; 0 = no limit, also for ACLs (not in Apache)",
+    "on a leader or standalone server, a write that would take the tree beyond this size fails with SYSTEMERROR; each node counts as 250 bytes plus its path and data, and each distinct ACL counts once; 0 = no limit, also for ACLs (not in Apache)",
     (d, v) => (d.server.maxTreeBytes = v),
   ),
   server(

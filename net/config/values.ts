@@ -25,6 +25,19 @@ export function integer(unit: string, example: number, min: number = 0, max: num
   };
 }
 
+/** A size that 0 turns off. The minimum catches a value that was meant in another unit. */
+export function offOrAtLeast(unit: string, example: number, min: number): ValueKind<number> {
+  const any = integer(unit, example, 0, Number.MAX_SAFE_INTEGER);
+  return {
+    name: `0 or a whole number of ${unit} of at least ${min}`,
+    example: any.example,
+    parse(text) {
+      const value = any.parse(text);
+      return value === 0 || (value ?? 0) >= min ? value : undefined;
+    },
+  };
+}
+
 /** As a minimum: any negative value is allowed and means "off". */
 export const ANY_NEGATIVE: number = -0x8000_0000;
 

@@ -94,7 +94,8 @@ class RequestModel {
       const added = sizeOf(path, after) - sizeOf(path, before);
       const isTransient = after?.ephemeral === true || (part.op === "create" && part.mode === "container");
       bytes += added;
-      if (added > 0 && isTransient && sizeOf(path, after) <= SMALL_NODE_BYTES) reserved += added;
+      const hasReserve = isTransient || (part.op === "create" && path.startsWith("/zookeeper/quota/"));
+      if (added > 0 && hasReserve && sizeOf(path, after) <= SMALL_NODE_BYTES) reserved += added;
     }
     return { bytes, reserved, hasAcl: parts.some(({ op }) => op === "create" || op === "setACL") };
   }
@@ -238,7 +239,7 @@ export function explainWrite(
   if (growth !== undefined) {
     const results = txn.type === OpCode.multi ? txn.txns : [txn];
     const isFull = results.some((one) => one.type === OpCode.error && one.err === Code.SYSTEMERROR);
-    const wrong = explainSize(model.nodes, growth, isFull, rules.treeBound!);
+    const wrong = explainSize(model, growth, isFull, rules.treeBound!);
     if (isFull || wrong !== undefined) return wrong;
   }
   if (request.op !== "multi") return explainPart(request, txn as SubTxn, predictor.expect(request), users);

@@ -1,4 +1,5 @@
 /** The answers to four-letter words (Java: FourLetterCommands and org.apache.zookeeper.server.command). */
+import { describeFullTree } from "../../pipeline/tree-bound.ts";
 import type { Address, Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import { formatSession, SESSION_NONE } from "../../base/ids.ts";
@@ -42,11 +43,11 @@ export function isReadOnly({ mode, refusesWrites }: ServerStatus): boolean {
 }
 
 /** The answer to `srvr why`. */
-function troubleOf({ waiting, refused, acceptedLoss, passwords = [], config }: WordSource): string {
+function troubleOf({ waiting, refused, acceptedLoss, passwords = [], config, state }: WordSource): string {
   const lines =
     waiting === undefined ? [] : [`Waiting: ${waiting.reason}`, `Command: ${waiting.command}`, `Name: ${waiting.name}`];
   for (const problem of config.description.unboundPorts?.() ?? []) lines.push(`Warning: ${problem}`);
-  for (const problem of [config.description.descriptorShortage?.(), refused])
+  for (const problem of [config.description.descriptorShortage?.(), refused, state && describeFullTree(state)])
     if (problem !== undefined) lines.push(`Warning: ${problem}`);
   if (acceptedLoss !== undefined) lines.push(`Note: ${describeAcceptedLoss(acceptedLoss)}`);
   return [...lines, ...passwords].map((line) => `${printable(line)}\n`).join("");

@@ -45,7 +45,7 @@ function volumeGauge(volume: "snapshot" | "log", amount: "free" | "size", help: 
   );
 }
 function boundGauge(name: string, help: string, kind: keyof TreeBytes): Metric {
-  return steadyGauge(name, `${help} (not in Apache)`, ({ config }) => {
+  return steadyGauge(name, `${help}; absent with maxTreeBytes=0 (not in Apache)`, ({ config }) => {
     const bound = treeBoundsOf(config)[kind];
     return bound === Infinity ? undefined : bound;
   });

@@ -448,7 +448,7 @@ test("client watches: a watch that the server refuses rejects with the limit's n
   bench.deliver(joined(reply(6, 60, Code.SYSTEMERROR), reply(7, 60, Code.SYSTEMERROR)));
   expect(calls.map(({ error }) => error?.message)).toEqual([
     expect.stringMatching(/^SYSTEMERROR for \/x: the watch was not set.*maxWatchesPerConnection$/),
-    "SYSTEMERROR for /x",
+    expect.stringMatching(/^SYSTEMERROR for \/x: the server may be at a limit/),
   ]);
   bench.deliver(joined(notification("nodeCreated", "/x"), notification("nodeCreated", "/e")));
   expect(bench.log).toEqual(["e: nodeCreated /e"]);

@@ -4,7 +4,7 @@ import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { lacksRoomForCopy, treeBoundsOf } from "../../../core/pipeline/tree-bound.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { bytesOf, createOp, deleteOp, metricsOf, RawClient } from "../../support/raw-client.ts";
+import { ask, bytesOf, createOp, deleteOp, metricsOf, RawClient } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 const MIB = 2 ** 20;
@@ -37,8 +37,10 @@ function full(config = { maxTreeBytes: 200_000 }) {
 test("a full tree refuses growth, logs the remedy once, and counts each refusal", () => {
   const { bench, client, logged } = full();
   expect(bench.state.tree.memoryBytes).toSatisfy((bytes) => bytes > 199_000 && bytes <= 200_000);
-  expect([client.setData("/small0", VALUE).err, client.setAcl("/small0", aclOf(1)).err]).toEqual([-1, -1]);
-  expect(logged).toEqual([expect.stringMatching(/enlarge the tree.*delete nodes, or give every member more memory/)]);
+  const longAcl = Array.from({ length: 30 }, (_, i) => aclOf(i)).flat();
+  expect([client.setData("/small0", VALUE).err, client.setAcl("/small0", longAcl).err]).toEqual([-1, -1]);
+  expect(ask(bench, "srvr", bytesOf(" why"))).toMatch(/^Warning: the tree has \d+ bytes, and beyond 200000/m);
+  expect(logged).toEqual([expect.stringMatching(/enlarge the tree.*delete nodes, or raise maxTreeBytes/)]);
   expect(metricsOf(bench).get("zk_tree_growth_refused_count")).toBe("6");
 });
 
@@ -61,6 +63,19 @@ test("small ephemeral nodes and containers have a reserve, which has a bound too
   expect(bench.state.tree.memoryBytes).toBeLessThanOrEqual(200_000 * (17 / 16));
   client.closeSession();
   expect(new RawClient(bench).create("/next", "", EPHEMERAL).err).toBe(Code.OK);
+});
+
+test("a tree that is far beyond its bound, as after an upgrade, still has room for a few locks", () => {
+  const { bench } = full({ maxTreeBytes: 2_000_000 });
+  bench.restart({ maxTreeBytes: 1_000_000 });
+  const client = new RawClient(bench);
+  expect([client.createContainer("/lock").err, client.create("/persistent").err]).toEqual([0, -1]);
+  expect(fill((i) => client.create(`/lock/${i}`, "host", EPHEMERAL))).toBe(14);
+});
+
+test("an operator can tighten an ACL and set a quota in a full tree", () => {
+  const { client } = full();
+  expect([client.setAcl("/", aclOf(1)).err, client.create("/zookeeper/quota/large0").err]).toEqual([0, 0]);
 });
 
 test("a multi is judged by its sum, and a refused one changes nothing", () => {

@@ -148,6 +148,12 @@ test("a learnerQueueBytes above the range is told the whole range", () => {
   expect(warnings.join()).toMatch(/learnerQueueBytes.* from 65536 to 2147483647/);
 });
 
+test("a maxTreeBytes that was meant in megabytes is ignored with a warning, and 0 is taken", () => {
+  const [small, off] = [512, 0].map((bytes) => read([...LIMITS, ...THREE, `maxTreeBytes=${bytes}`]));
+  expect([small.server.maxTreeBytes, off.server.maxTreeBytes]).toEqual([undefined, 0]);
+  expect(small.warnings.join()).toMatch(/maxTreeBytes.*0 or a whole number of bytes of at least 65536/);
+});
+
 test("an invalid server line is named in the error", () => {
   expect(complaint([...LIMITS, ...THREE, "server.4=d:2888"])).toMatch(/^zoo\.cfg:7: server\.4: .*election port/);
   expect(complaint([...LIMITS, ...THREE, "leader.maxConcurrentDiffSyncs=0"])).toMatch(
