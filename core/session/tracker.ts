@@ -196,11 +196,10 @@ export class SessionTracker {
    * LearnerHandler, REVALIDATE; ZooKeeperServer.reopenSession).
    */
   reopen(id: SessionId, timeout: Millis, owner: unknown, now: Millis): boolean {
-    const session = this.#sessions.get(id);
-    if (session === undefined || !this.#renew(session, timeout, now)) return false;
+    if (!this.touch(id, timeout, now)) return false;
+    const session = this.#sessions.get(id)!;
     if (session.owner !== owner) session.moves++;
-    session.owner = owner;
-    return true;
+    return this.setOwner(id, owner);
   }
 
   get(id: SessionId): Session | undefined {

@@ -70,6 +70,7 @@ export class Load implements Observer {
   }
 
   onFault(fault: Fault): void {
+    if (this.isStopped) return;
     this.#delay += delayOf(fault);
     if (this.#delay > this.#setup.delayMax) this.unchecked ??= "L11 and L12, after a fault that is no short delay";
   }

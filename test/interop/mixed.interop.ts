@@ -371,7 +371,11 @@ test.each([
   "bursts of large writes and a stalled follower cost no role, with a leader of %s and a follower of %s",
   { timeout: 180_000 },
   async (_leader, _follower, leaderKind, kind) => {
-    const { members } = await start([kind, V, leaderKind], { first: 3, config: { ...QUICK, syncLimit: 120 } });
+    const { members } = await start([kind, V, leaderKind], {
+      first: 3,
+      config: { ...QUICK, syncLimit: 120 },
+      javaFlags: ["-Xmx2g"],
+    });
     const [follower, stalled, leader] = members as [Member, Member, Member];
     await using zk = await connect(`127.0.0.1:${follower.clientPort}`, { sessionTimeout: 60_000 });
     await zk.create("/state");

@@ -56,6 +56,8 @@ export function load({ kind, scenario, ensemble, history, checkers, crossings, r
     timesCrossed: (threshold) => crossings.timesOf(threshold),
     report,
   });
+  if (scenario.clients.some(({ steps }) => steps.some(({ op }) => op === "misbehave" || op === "abandon")))
+    checker.unchecked = "L11 and L12, because a client misbehaves or abandons its session";
   let timeouts = 0;
   return {
     observers: [checker],

@@ -24,9 +24,9 @@ test("incidents keep to the campaign's choices", () => {
     expect(incidents(choices)).toEqual([]);
 });
 
-test("a seed runs its incident last", () => {
+test("a seed runs its incident", () => {
   const { seed, calmAt } = incidents({}).at(-1);
   const { runs, violation } = exploreSeed(seed, {});
   expect(violation).toBeUndefined();
-  expect(runs.at(-1).lasted).toBeGreaterThan(calmAt);
+  expect(Math.max(...runs.map(({ lasted }) => lasted))).toBeGreaterThan(calmAt);
 });
