@@ -22,9 +22,9 @@ test("runs under load are valid files", () => {
   }
 });
 
-test("a run with only load is checked to its end, and passes", () => {
+test("an ensemble with only load is checked to its end, and passes", () => {
   for (let seed = 1; seed <= 6; seed++) {
-    const { violation, uncheckedSteps = [] } = runScenario(drawLoad(seed, {}, seed === 1, true).scenario);
+    const { violation, uncheckedSteps = [] } = runScenario(drawLoad(seed, {}, false, true).scenario);
     expect([violation, uncheckedSteps.filter((line) => line.includes("L11"))]).toEqual([undefined, []]);
   }
 });
