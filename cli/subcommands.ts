@@ -26,8 +26,8 @@ export const GROUPS: readonly Group[] = [
       { name: "serve", summary: "run one server", load: () => import("./serve.ts") },
       {
         name: "status",
-        summary: "print a server's mode, as zkServer.sh status does",
-        load: () => import("./status.ts"),
+        summary: "print a server's mode, or a table of an ensemble",
+        load: () => import("./status/command.ts"),
       },
       { name: "backup", summary: "save, check and restore backups", load: () => import("./backup/command.ts") },
       {

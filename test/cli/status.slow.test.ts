@@ -62,9 +62,9 @@ test("status: prints the same lines as zkServer.sh, and exits with 0 only while 
   expect(await status(directory)).toEqual({ code: 0, out: `${found}Mode: standalone\n`, err });
   expect(await statusAt(`127.0.0.1:${port}`)).toEqual({ code: 0, out: `${found}Mode: standalone\n`, err: "" });
   expect(await statusAt(`127.0.0.1:${port},127.0.0.1:${port}`)).toEqual({
-    code: 1,
-    out: "",
-    err: `vivarium: status asks one server at a time, such as 127.0.0.1:${port}\n`,
+    code: 0,
+    out: expect.stringMatching(/^MEMBER .*\n\S+ +standalone +0x0 +- +0\n$/),
+    err: `vivarium: 127.0.0.1:${port} is named more than once; check that no member is left out\n`,
   });
   await server.stop();
   const refused = expect.stringContaining("ECONNREFUSED");
@@ -105,6 +105,7 @@ test("status: uses the secure port if there is no other, with the key stores in 
   expect(trusted).toMatchObject({ code: 0, out: `${found}Mode: standalone\n` });
   const secure = { CLIENT_JVMFLAGS: `${flags.join(" ")} -Dzookeeper.client.secure=true` };
   expect(await statusAt(`127.0.0.1:${port}`, secure)).toMatchObject({ code: 0, out: trusted.out });
+  expect((await statusAt(`127.0.0.1:${port},127.0.0.1:${await freePort()}`, secure)).out).toMatch(/ standalone /);
   expect(await status(directory)).toMatchObject({ code: 1, out: found + NOT_RUNNING });
 });
 
@@ -152,6 +153,28 @@ test("status: tells a failed login between members from a member that does not a
   expect(await why(two)).not.toMatch(/mistyped|hunter|empty directories/);
   await two.server.stop();
   await eventually(async () => expect(await why(three)).toContain("Waiting: no answer from servers 1, 2."));
+  const waiting = `127.0.0.1:${three.server.clientPort}`;
+  expect(await run(process.execPath, [COMMAND, "status", waiting, `127.0.0.1:${await freePort()}`], {})).toEqual({
+    code: 1,
+    out: expect.stringMatching(/PROBLEM\n.* not serving \(\w+\)\n.* connect ECONNREFUSED .*\n$/),
+    err: expect.stringContaining(`${waiting}: Waiting: no answer from servers 1, 2.`),
+  });
+});
+
+test("status: asks all members at once", async () => {
+  const asked: net.Socket[] = [];
+  const addresses: string[] = [];
+  for (const mode of ["leader", "follower"]) {
+    const member = net.createServer((socket) => {
+      socket.resume().write(`Mode: ${mode}\n`);
+      if (asked.push(socket) === 2) for (const each of asked) each.end();
+    });
+    onTestFinished(() => void member.close());
+    const port = await freePort();
+    await once(member.listen(port, "127.0.0.1"), "listening");
+    addresses.push(`127.0.0.1:${port}`);
+  }
+  expect(await statusAt(`${addresses.join(", ")}/app`)).toMatchObject({ code: 0, err: "" });
 });
 
 test("status: names a failed TLS handshake between members, on both sides", async () => {

@@ -137,9 +137,14 @@ runbookTest(
     await site.serve(...site.members);
     expect(await intro.run(site, joiner, STATUS)).toContain("Mode: follower");
     expect(await served(joiner)).toEqual({ kept: 20 });
+    const leader = await site.ensemble.awaitLeader(TIMEOUT);
+    const leaderFirst = [leader, ...site.members.filter((member) => member !== leader)];
+    const all = { SERVERS: leaderFirst.map(({ clientPort }) => `127.0.0.1:${clientPort}`).join() };
+    await restart.run(site, one, 0, { variables: all });
 
     await reconfig.run(site, joiner, 1, { variables });
     await joiner.stop();
+    expect(await restart.run(site, one, 0, { variables: all, code: 1 })).toContain("ECONNREFUSED");
     await empty.run(site, joiner, 0);
     expect(fs.existsSync(filesOf(joiner).FROM_DATA)).toBe(false);
     await site.expectServed([one, two], { kept: 20 });
