@@ -85,6 +85,8 @@ const NODE: [line: string, code: number, reason: string][] = [
   ],
   ["bench/chaos-ready.ts --rounds 1", 2, "unknown option '--rounds'"],
   ["bench/restart.ts --nodes 1000 --against docs", 2, "docs is not a built checkout"],
+  ["bench/failover/main.ts --watches 10", 2, "--watches needs --connections"],
+  ["bench/failover/moves.ts --against-commit main", 2, "Write the hash of a commit"],
   ["bench/client/main.ts --native SCRATCH", 2, "`zookeeper` is not installed there"],
   ["bench/kit/service.mjs 0", 2, 'SEEDS must be a whole number, 1 or more, not "0"'],
   ["bench/kit/reported/empty-put.mjs control fixed", 2, "usage: "],

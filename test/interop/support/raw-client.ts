@@ -2,7 +2,7 @@
 import { Reader } from "../../../core/jute/reader.ts";
 import { readAclVector, readStat, readStringVector, type Stat } from "../../../core/protocol/data.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
-import { readConnectResponse, Xids } from "../../../core/protocol/headers.ts";
+import { readConnectResponse, readWatcherEvent, Xids } from "../../../core/protocol/headers.ts";
 import { connectFrame } from "../../support/raw-client.ts";
 import { encodeRequest, type Op } from "../../campaigns/differential/ops.ts";
 import { frame, Wire } from "../../campaigns/differential/wire.ts";
@@ -26,6 +26,13 @@ export interface Session {
   readonly lastZxidSeen?: number;
 }
 
+export interface RawOptions {
+  /** In ms. Default: a third of the session timeout, and 2 s at most. */
+  readonly pingInterval?: number;
+  /** Gets the path of each watch event. */
+  readonly onEvent?: ((path: string) => void) | undefined;
+}
+
 export class RawClient {
   readonly session: Session;
   readonly timeout: number;
@@ -34,16 +41,17 @@ export class RawClient {
   readonly #pings: NodeJS.Timeout;
   #xid = 0;
 
-  private constructor(wire: Wire, session: Session, timeout: number) {
+  private constructor(wire: Wire, session: Session, timeout: number, options: RawOptions) {
+    const { pingInterval = Math.min(timeout / 3, LONGEST_PING_INTERVAL), onEvent } = options;
     this.#wire = wire;
     this.session = session;
     this.timeout = timeout;
-    this.#pings = setInterval(() => wire.send(PING), Math.min(timeout / 3, LONGEST_PING_INTERVAL));
-    void this.#receive();
+    this.#pings = setInterval(() => wire.send(PING), pingInterval);
+    void this.#receive(onEvent);
   }
 
   /** Opens a new session, or resumes one. Fails if the server refuses. */
-  static async connect(port: number, timeout = 30_000, resume?: Session): Promise<RawClient> {
+  static async connect(port: number, timeout = 30_000, resume?: Session, options: RawOptions = {}): Promise<RawClient> {
     const wire = await Wire.connect(port);
     const { id = 0n, password = new Uint8Array(16), lastZxidSeen = 0 } = resume ?? {};
     wire.send(connectFrame({ sessionId: id as SessionId, passwd: password, lastZxidSeen, timeout }));
@@ -54,7 +62,7 @@ export class RawClient {
       wire.drop();
       throw new Error("the session has expired");
     }
-    return new RawClient(wire, { id: sessionId, password: Buffer.from(passwd!) }, timeOut);
+    return new RawClient(wire, { id: sessionId, password: Buffer.from(passwd!) }, timeOut, options);
   }
 
   get closed(): boolean {
@@ -98,15 +106,17 @@ export class RawClient {
     this.#wire.drop();
   }
 
-  async #receive(): Promise<void> {
+  async #receive(onEvent: RawOptions["onEvent"]): Promise<void> {
     for (;;) {
       const bytes = await this.#wire.next(TIMEOUT);
       if (bytes === "silent") continue;
       if (bytes === "closed") break;
       const r = new Reader(bytes);
       const xid = r.int();
-      if (xid === Xids.notification || xid === Xids.ping) continue;
-      this.#waiting.shift()?.({ zxid: r.long(), err: r.int(), body: r });
+      if (xid === Xids.ping) continue;
+      const answer = { zxid: r.long(), err: r.int(), body: r };
+      if (xid === Xids.notification) onEvent?.(readWatcherEvent(r).path!);
+      else this.#waiting.shift()?.(answer);
     }
     clearInterval(this.#pings);
     for (const resolve of this.#waiting.splice(0)) resolve(undefined);
