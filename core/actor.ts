@@ -256,6 +256,8 @@ export type ServerMark =
   | "newerClientRefused"
   | "sessionExpired"
   | "localSessionExpired"
+  | "connectionsKept"
+  | "submittedAgain"
   | "passwordsOutdated"
   | "publicPasswords";
 

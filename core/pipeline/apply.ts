@@ -21,7 +21,7 @@ import { NO_LISTENER, NO_NODE } from "../tree/data-tree.ts";
 import { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
 import { readPathRequest } from "../protocol/requests.ts";
-import { auditSessionEnd, auditWrite } from "./audit.ts";
+import { auditSessionEnd, auditWrite, TxnAudit } from "./audit.ts";
 import type { PendingChanges } from "./pending-changes.ts";
 import type { Replies } from "./replies.ts";
 import type { Origin, Request } from "./request.ts";
@@ -34,11 +34,18 @@ export class ApplyStage implements TreeListener {
   readonly #pending: PendingChanges | undefined;
   readonly #namespaces: NamespaceCounter;
   readonly #replies: Replies;
+  readonly #audit: TxnAudit;
   readonly #planted: BeforeApply | undefined;
 
   /** `pending` is notified of applied txns. It is undefined on learners, and where the caller notifies it. */
-  constructor(state: ServerState, pending: PendingChanges | undefined, replies: Replies) {
+  constructor(
+    state: ServerState,
+    pending: PendingChanges | undefined,
+    replies: Replies,
+    audit: TxnAudit = new TxnAudit(state.config),
+  ) {
     this.#state = state;
+    this.#audit = audit;
     this.#pending = pending;
     this.#replies = replies;
     this.#namespaces = new NamespaceCounter(state.stats.writes, state.tree);
@@ -67,7 +74,8 @@ export class ApplyStage implements TreeListener {
   #changeTree(cx: Context, request: Request, txn: Txn): ApplyResult {
     const { tree, stats, config } = this.#state;
     // This comes first, because the txn deletes the ephemerals that the audit log names.
-    if (config.audit !== undefined && txn.type === OpCode.closeSession) auditSessionEnd(this.#state, request);
+    if (config.audit !== undefined && txn.type === OpCode.closeSession)
+      auditSessionEnd(this.#audit, this.#state, request);
     const header = {
       clientId: request.session,
       cxid: request.xid,
@@ -81,7 +89,8 @@ export class ApplyStage implements TreeListener {
     stats.onApplied?.(header, txn);
     stats.applyLatency.addElapsed(cx.wall - request.time);
     if (result.err === Code.OK) this.#countWrite(txn, result.node);
-    if (config.audit !== undefined && request.origin !== undefined) auditWrite(this.#state, request, result);
+    if (config.audit !== undefined && request.origin !== undefined)
+      auditWrite(this.#audit, this.#state, request, result);
     return result;
   }
 

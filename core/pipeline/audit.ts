@@ -2,6 +2,7 @@
 import { maskDigestIds } from "../auth/acl.ts";
 import { formatSession } from "../base/ids.ts";
 import { printable } from "../base/printable.ts";
+import type { ServerConfig } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
 import { Code } from "../protocol/codes.ts";
 import { Perms } from "../protocol/data.ts";
@@ -33,8 +34,35 @@ export function auditLine(fields: Fields): string {
     .join("\t");
 }
 
+/** Passes on the lines about txns. Those about txns that may be uncommitted can be withheld. */
+export class TxnAudit {
+  readonly #config: ServerConfig;
+  #withheld: string[] | undefined;
+
+  constructor(config: ServerConfig) {
+    this.#config = config;
+  }
+
+  write(fields: Fields): void {
+    if (this.#withheld === undefined) this.#config.audit!.write(auditLine(fields));
+    else this.#withheld.push(auditLine(fields));
+  }
+
+  withhold(): void {
+    this.#withheld ??= [];
+  }
+  /** The withheld txns are committed. */
+  release(): void {
+    for (const line of this.#withheld ?? []) this.#config.audit!.write(line);
+    this.discard();
+  }
+  discard(): void {
+    this.#withheld = undefined;
+  }
+}
+
 /** A write by a client of this server, after it was applied. `request.body` must have been kept. */
-export function auditWrite({ auth, config }: ServerState, request: Request, applied: ApplyResult): void {
+export function auditWrite(audit: TxnAudit, { auth }: ServerState, request: Request, applied: ApplyResult): void {
   const { type, ids } = request;
   const txn = request.txn!;
   const operation = operationOf(type);
@@ -49,8 +77,7 @@ export function auditWrite({ auth, config }: ServerState, request: Request, appl
       .join(","),
     ip: ids.find(({ scheme }) => scheme === "ip")?.id,
   };
-  const log = (fields: Fields): void =>
-    config.audit!.write(auditLine({ ...client, ...fields, result: failed ? "failure" : "success" }));
+  const log = (fields: Fields): void => audit.write({ ...client, ...fields, result: failed ? "failure" : "success" });
   const body = (): Reader => new Reader(request.body!);
   if (type === OpCode.multi && !failed) {
     for (const [i, op] of (readMultiRequest(body()) ?? []).entries()) {
@@ -74,11 +101,11 @@ function operationOf(type: number): string | undefined {
 }
 
 /** Called before a closeSession is applied. Every server logs these. */
-export function auditSessionEnd({ config, tree }: ServerState, { session }: Request): void {
-  const { user, write } = config.audit!;
+export function auditSessionEnd(audit: TxnAudit, { config, tree }: ServerState, { session }: Request): void {
+  const { user } = config.audit!;
   const operation = "ephemeralZNodeDeletionOnSessionCloseOrExpire";
   for (const znode of tree.ephemeralsOf(session))
-    write(auditLine({ session: formatSession(session), user, operation, znode, result: "success" }));
+    audit.write({ session: formatSession(session), user, operation, znode, result: "success" });
 }
 
 /** Unlike Apache, hides password hashes. */

@@ -34,6 +34,11 @@ export class Throttle {
     return this.#queue.length;
   }
 
+  /** Oldest first. */
+  get requests(): Request[] {
+    return this.#queue.toArray();
+  }
+
   /** `request.body` must be its own copy. */
   push(cx: Context, request: Request): void {
     this.#queue.push(request);

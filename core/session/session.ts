@@ -13,7 +13,7 @@ export interface Session {
   readonly local: boolean;
   /** The server that its client is connected to: this one, or a learner. Compared by identity. */
   readonly owner: unknown;
-  /** How often its client has resumed it at another server than its owner. */
+  /** On a leader: how often its client has resumed it. */
   readonly moves: number;
 }
 

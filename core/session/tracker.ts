@@ -183,6 +183,10 @@ export class SessionTracker {
     this.#renew(session, session.touchTimeout || session.timeout, now);
   }
 
+  get hasTouched(): boolean {
+    return this.#touched.length > 0;
+  }
+
   /** The sessions touched since the last call, each once, with its latest timeout. */
   takeTouched(): readonly SessionTouch[] {
     const touched = this.#touched;
@@ -197,8 +201,7 @@ export class SessionTracker {
    */
   reopen(id: SessionId, timeout: Millis, owner: unknown, now: Millis): boolean {
     if (!this.touch(id, timeout, now)) return false;
-    const session = this.#sessions.get(id)!;
-    if (session.owner !== owner) session.moves++;
+    this.#sessions.get(id)!.moves++;
     return this.setOwner(id, owner);
   }
 

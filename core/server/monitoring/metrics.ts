@@ -262,6 +262,11 @@ export const METRICS: readonly Metric[] = [
   counter("revalidate_count", "sessions revalidated for learners"),
   counter("connection_request_count", "connect requests"),
   counter("connection_revalidate_count", "connect requests that resume a session"),
+  counter("election_connections_kept", "clients' connections that stayed open through an election (not in Apache)"),
+  counter(
+    "election_connections_closed",
+    "clients' connections closed because this member's role ended (not in Apache)",
+  ),
   counter("connection_rejected", "connections refused by a limit"),
   counter("connection_drop_count", "connections that a client dropped without closing its session"),
   counter("sessionless_connections_expired", "idle connections closed"),

@@ -10,8 +10,9 @@ import type { DiskRunner } from "../../storage/disk/disk-runner.ts";
 import { StorageError } from "../../storage/disk/disk-runner.ts";
 import { directorySizes } from "../../storage/disk/listing.ts";
 import type { ClientLink } from "../clients/connection.ts";
-import type { ClientPort, ServerMode, WordAnswer } from "../clients/port.ts";
-import { LATER } from "../clients/port.ts";
+import type { ClientPort, ServerMode } from "../clients/port.ts";
+import type { WordAnswer } from "../clients/words.ts";
+import { LATER } from "../clients/words.ts";
 import type { LossRecord } from "../../storage/member/loss-record.ts";
 import type { Waiting } from "../data-loss/wait-messages.ts";
 import { answerWord, isWhitelisted } from "./four-letter-words.ts";
@@ -97,7 +98,7 @@ export class Monitor {
     if (!measured) return this.#text(cx, link, word, rest, [0, 0]);
     this.#disk.run(cx, directorySizes, (then, result) => {
       const sizes = result instanceof StorageError ? ([0, 0] as const) : result;
-      this.#port.answerWordLater(then, link, this.#text(then, link, word, rest, sizes) ?? "");
+      this.#port.words.answerLater(then, link, this.#text(then, link, word, rest, sizes) ?? "");
     });
     return LATER;
   }

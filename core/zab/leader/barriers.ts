@@ -31,6 +31,8 @@ export type WaitingRequest =
       readonly kind: "revalidation";
       readonly link: LearnerLink | undefined;
       readonly session: SessionId;
+      /** The last proposal is the move of this session, so its commit confirms the answer. */
+      readonly isLogged: boolean;
       readonly answer: (cx: Context) => void;
     };
 
@@ -72,7 +74,7 @@ export class Barriers {
 
   /** The request may be answered before this returns. */
   add(cx: Context, waiting: WaitingRequest): void {
-    const round = this.#isConfirmedOnArrival(waiting) ? NO_ROUND : this.rounds.next;
+    const round = this.#needsNoRound(waiting) ? NO_ROUND : this.rounds.next;
     const barrier = { waiting, after: this.#progress.lastProposed, round };
     if (this.#queue.length === 0 && this.#isDue(barrier)) return this.#answer(cx, waiting);
     this.#queue.push(barrier);
@@ -80,8 +82,10 @@ export class Barriers {
     if (round !== NO_ROUND) this.#lastWithRound = barrier;
   }
 
-  #isConfirmedOnArrival({ kind, link }: WaitingRequest): boolean {
+  #needsNoRound(waiting: WaitingRequest): boolean {
+    const { kind, link } = waiting;
     const { view, myId, state } = this.#host;
+    if (kind === "revalidation" && waiting.isLogged) return true;
     if (kind === "sync" && state.bugs.syncNotConfirmed) return true;
     // A server that does not know of its vote yet may follow an earlier epoch than it has accepted.
     const counts = link !== undefined && !link.observer && link.acknowledged >= view.lastSeen.version;
@@ -129,7 +133,7 @@ export class Barriers {
   }
 
   #answer(cx: Context, waiting: WaitingRequest): void {
-    // A learner that has disconnected needs no answer, because it disconnects its own clients too.
+    // A learner that has disconnected needs no answer, because it closes the connection or asks the next leader.
     if (waiting.link?.isLive === false) return;
     if (waiting.kind === "revalidation") waiting.answer(cx);
     else if (waiting.link === undefined) this.#host.answerSync(cx, waiting.request);

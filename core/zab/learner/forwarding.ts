@@ -3,8 +3,8 @@
  * Learner.request, FollowerRequestProcessor, CommitProcessor's queue of local writes, Follower.pendingSyncs,
  * LearnerZooKeeperServer.pendingRevalidations).
  *
- * Nothing is sent twice. If the connection to the leader breaks, a request's outcome is unknown, which its client
- * learns by losing its own connection.
+ * Nothing is sent twice to one leader. If the connection to it breaks, a request's outcome is unknown. The next epoch's
+ * history shows it (server/clients/held.ts), or else the client loses its own connection.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";

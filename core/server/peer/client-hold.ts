@@ -1,0 +1,53 @@
+/** Decides whether a member holds its clients' connections when its role ends, and whether they continue in its next one. */
+import type { Context } from "../../actor.ts";
+import type { PasswordState } from "../../session/password-state.ts";
+import type { Role } from "../../zab/role.ts";
+import type { PeerParts } from "./parts.ts";
+
+export class ClientHold {
+  readonly #parts: PeerParts;
+  /** The state of the passwords that the held connections' clients were issued. */
+  #passwords: PasswordState | undefined;
+
+  constructor(parts: PeerParts) {
+    this.#parts = parts;
+  }
+
+  /** `role` has served until now. `mayReturn`: the member may soon serve again. */
+  begin(cx: Context, role: Role, mayReturn: boolean): void {
+    const { port, ensemble, passwords, audit } = this.#parts;
+    this.#passwords = passwords.state;
+    port.unserve(cx, { epoch: role.epoch, holdTime: mayReturn && role.logsMoves ? ensemble.electionHoldTime : 0 });
+    if (port.held !== undefined) audit.withhold();
+  }
+
+  close(cx: Context, reason: string): void {
+    this.#parts.port.held?.closeAll(cx, reason);
+  }
+
+  /** The txns that were applied during the hold may never be committed. */
+  onHistoryReplaced(cx: Context): void {
+    this.close(cx, "the server's history is replaced");
+    this.#parts.audit.discard();
+  }
+
+  /** The member is about to serve in `role`, so its whole tree is committed. Leaves only the connections that continue. */
+  beforeServing(cx: Context, role: Role): void {
+    const { port, audit } = this.#parts;
+    audit.release();
+    const obstacle = port.held && this.#obstacleTo(role, port.held.epoch);
+    if (obstacle !== undefined) this.close(cx, obstacle);
+    port.held?.closeUnfit(cx);
+  }
+
+  #obstacleTo({ kind, epoch, logsMoves }: Role, heldEpoch: number): string | undefined {
+    if (epoch <= heldEpoch) return "the leader is the same, and may still commit a forwarded write";
+    if (epoch > heldEpoch + 1) return "an epoch was skipped, whose leader may not have logged moves";
+    if (!logsMoves) return "the new leader runs Apache ZooKeeper or an earlier release";
+    if (kind === "leading" && this.#parts.ensemble.leaderServes === false) return "the leader serves no clients";
+    const [before, now] = [this.#passwords!, this.#parts.passwords.state!];
+    // A change is settled only once every client has reconnected.
+    const isSame = now.isSettled && now.key === before.key && now.isSecret === before.isSecret;
+    return isSame ? undefined : "the session passwords change";
+  }
+}
