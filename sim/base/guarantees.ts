@@ -173,7 +173,7 @@ export const GUARANTEES: readonly Guarantee[] = [
     name: "Sessions and ephemeral nodes",
     promise:
       "A session, unless it is local, expires when the current leader has not heard of it for its timeout, and not before. Its ephemeral nodes end with it.",
-    invariants: ["E1", "E2", "E3", "E4", "S1"],
+    invariants: ["E1", "E2", "E3", "E4", "S1", "S2"],
     limits: [
       {
         id: "unheard-session",
@@ -222,12 +222,12 @@ export const GUARANTEES: readonly Guarantee[] = [
     name: "Availability",
     promise:
       "While a quorum of the voters is healthy, is connected and has its data, the ensemble elects a leader and takes writes.",
-    invariants: ["L1", "L3", "L7"],
+    invariants: ["L1", "L3", "L7", "L13"],
     limits: [
       {
         id: "elections",
         title: "Elections",
-        text: "An election closes all connections, and requests in flight get no reply. A faulty voter can delay it by several times `initLimit` + `syncLimit` ticks, or cause another one. A leader also steps down when its epoch runs out of zxids. Clients must retry.",
+        text: "The clients of a member that fails lose their connections, and their requests in flight get no reply. The other members keep their clients if the election ends within `electionHoldTime`, with a few exceptions. A faulty voter can delay an election by several times `initLimit` + `syncLimit` ticks, or cause another one. A leader also steps down when its epoch runs out of zxids. Clients must retry.",
       },
       {
         id: "waits-for-data",

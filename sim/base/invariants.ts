@@ -16,6 +16,8 @@
  * - L9 is checked in the phase `aftermath`. The connection throttle may still refuse a client, and a slow reader may
  *   still be closed.
  * - L11 and L12 are checked in the phase `load`, from when all servers serve until the first fault that is no short delay.
+ * - S2 and L13 are checked in all runs of an ensemble that have no procedure. held-connections.md lists the cases in
+ *   which L13 lets a connection close.
  * - V1 is checked after a sample of the events, and at the end of every run. A violation does not end the run, and is
  *   the verdict only if no other check fails.
  * - K1 also covers the fields that the library chooses: its session, zxids, xids, credentials and the watches that it
@@ -156,6 +158,10 @@ const TABLE = {
     "dead sessions are not served",
     "Soon after a session has ended, its client receives nothing more in it, unless its server is delayed or still follows a deposed leader.",
   ],
+  S2: [
+    "holds are silent and bounded",
+    "Between two epochs a member sends its clients nothing, and keeps a connection for at most electionHoldTime and half of its remaining lease.",
+  ],
   C1: ["linearizable writes", "Writes take effect one at a time, each between its request and its reply."],
   C2: [
     "FIFO client order",
@@ -234,6 +240,10 @@ const TABLE = {
   L12: [
     "writes in flight are bounded",
     "The writes that a leader has proposed, and has not both committed and synced, stay within a bound in bytes for each member.",
+  ],
+  L13: [
+    "members keep their clients",
+    "A member that serves the next epoch in time keeps its clients' connections, except in the documented cases.",
   ],
   V1: [
     "derived state is exact",

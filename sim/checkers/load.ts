@@ -16,7 +16,7 @@ import type { Observer } from "../faults/fact-listener.ts";
 import type { Fault } from "../faults/table.ts";
 
 /** The documented limits at which a server closes the connection of a session. */
-const CLOSING_LIMITS: readonly Threshold[] = [
+export const CLOSING_LIMITS: readonly Threshold[] = [
   "juteMaxBuffer",
   "largeRequestMaxBytes",
   "backlogMaxBytes",

@@ -23,7 +23,7 @@ import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import { drawSmall } from "./draw-small.ts";
 import { drawStandalone } from "./draw-standalone.ts";
-import { deposedLeaderOf, drawProfiled, incidentOf, loadOf, removalsOf } from "./occasional-runs.ts";
+import { deposedLeaderOf, drawProfiled, electionOf, incidentOf, loadOf, removalsOf } from "./occasional-runs.ts";
 import { PROCEDURE_FROM } from "./procedure-draft.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
@@ -156,6 +156,10 @@ const FURTHER_RUNS: readonly FurtherRuns[] = [
   },
   {
     run: (search, { seed, choices }) => runDense(search, loadOf(seed, choices)),
+  },
+  {
+    when: ({ choices }) => choices.standalone !== true,
+    run: (search, { seed, choices }) => runDense(search, electionOf(seed, choices)),
   },
 ];
 

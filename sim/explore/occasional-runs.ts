@@ -6,6 +6,7 @@ import { drawOptions, hasDefaults } from "./choices.ts";
 import type { DenseRun } from "./draw-dense.ts";
 import { drawDense } from "./draw-dense.ts";
 import { drawDeposedLeader } from "./draw-deposed-leader.ts";
+import { drawElection } from "./draw-election.ts";
 import { drawIncident } from "./draw-incident.ts";
 import { drawLoad } from "./draw-load.ts";
 import { withRemovals } from "./draw-removals.ts";
@@ -21,6 +22,7 @@ const DEPOSED_ONE_IN = 4;
 /** Incidents may take a tenth of a campaign's time. */
 const INCIDENT_ONE_IN = 5;
 const LOAD_ONE_IN = 2;
+const ELECTION_ONE_IN = 2;
 
 /** A run in which files are removed. */
 export function removalsOf(seed: number, choices: Choices): Scenario | undefined {
@@ -69,6 +71,12 @@ export function loadOf(seed: number, choices: Choices): DenseRun | undefined {
   if (!prng.chance(1, LOAD_ONE_IN)) return undefined;
   const isAlone = prng.chance(1, 2) && (choices.config ?? choices.ensemble) === undefined;
   return drawLoad(seed, drawOptions(choices, prng), drawIsStandalone(choices, prng, 8), isAlone);
+}
+
+/** A run in which members lose their leader while their clients are busy. */
+export function electionOf(seed: number, choices: Choices): DenseRun | undefined {
+  const prng = new Prng(seed).fork("has an election");
+  return prng.chance(1, ELECTION_ONE_IN) ? drawElection(seed, drawOptions(choices, prng)) : undefined;
 }
 
 function drawIsStandalone(choices: Choices, prng: Prng, oneIn: number): boolean {

@@ -62,6 +62,8 @@ const TABLE = {
     label: "leader stepped down to change the passwords",
     reportedAs: ["passwordsOutdated"],
   },
+  "connections kept": { label: "connections kept through an election", reportedAs: ["connectionsKept"] },
+  "submitted again": { label: "request submitted again after an election", reportedAs: ["submittedAgain"] },
   "session moved": {},
   "session expired": { reportedAs: ["sessionExpired", "localSessionExpired"], standalone: true },
   "request of a moved session refused": {},
@@ -143,8 +145,9 @@ export class Marks implements Observer {
 
   countTxnMarks(txns: readonly TxnEntry[]): void {
     const reapMarks = new Map<string, Mark>();
-    for (const { txn } of txns) {
-      if (txn.type === OpCode.error && txn.err === Code.SESSIONMOVED) this.mark("request of a moved session refused");
+    for (const { header, txn } of txns) {
+      if (txn.type === OpCode.error && txn.err === Code.SESSIONMOVED && header.cxid !== 0)
+        this.mark("request of a moved session refused");
       for (const part of txn.type === OpCode.multi ? txn.txns : [txn]) {
         if (part.type === OpCode.createContainer) reapMarks.set(part.path, "container reaped");
         else if (part.type === OpCode.createTTL) reapMarks.set(part.path, "TTL node reaped");

@@ -2,6 +2,7 @@
 import { Reader } from "../../core/jute/reader.ts";
 import { codeName } from "../../core/protocol/codes.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
+import { isMove } from "../../core/pipeline/moves.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
@@ -119,6 +120,7 @@ export class Operations {
     const session = this.session(header.clientId);
     if (header.type === OpCode.createSession) return `${session} opens`;
     if (header.type === OpCode.closeSession) return `${session} ${header.cxid === 0 ? "expires" : "closes"}`;
+    if (isMove(header.cxid, txn)) return `${session} is resumed`;
     const path = "path" in txn ? ` of ${txn.path}` : "";
     return `server-side ${opName(header.type)}${path}`;
   }

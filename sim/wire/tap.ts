@@ -17,6 +17,8 @@ export interface TappedEnd {
   /** Only in a simulation: whether its process still takes it for open, and how many bytes that has read from it. */
   readonly open?: boolean;
   readonly received?: number;
+  /** @internal Only in a simulation: what its process has last asked for. */
+  readonly asked?: "open" | "paused" | "closed";
   /** @internal Only in a simulation: when it last had nothing left to send while its process did not read from it. */
   readonly drainedWhilePausedAt?: Micros;
 }

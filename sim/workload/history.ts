@@ -48,7 +48,7 @@ export interface Call {
   body: Uint8Array;
   /** For a sync: the newest acknowledged write of each epoch when it was sent. */
   readonly known: readonly number[];
-  /** The server's epoch at the request. It is the same at the reply, because a role change closes connections. */
+  /** The server's epoch at the request, or a later one that the reply shows. */
   epoch: number;
   /** Of decoded traffic: the data that the request writes, for each operation of a multi. */
   written?: readonly (NodeValue | undefined)[];
@@ -296,6 +296,7 @@ export class ClientHistory {
     call.zxid = zxid;
     call.err = err;
     call.body = body;
+    if (zxid > 0) call.epoch = Math.max(call.epoch, epochOf(zxid as Zxid));
     this.answered++;
     this.onAnswer?.(call);
     if (!isWrite(call.request) || err !== Code.OK) return;

@@ -33,6 +33,10 @@ export function isRefused({ txn }: TxnEntry): boolean {
 export function isSessionRefusal(entry: TxnEntry): boolean {
   return isRefusedWith(entry, Code.SESSIONMOVED) || isEnded(entry);
 }
+/** The txn that a leader logs when a client resumes its session. It refuses no request. */
+export function isMove(entry: TxnEntry): boolean {
+  return entry.header.cxid === 0 && isRefusedWith(entry, Code.SESSIONMOVED);
+}
 /** Refused because the session is over. */
 export function isEnded(entry: TxnEntry): boolean {
   return isRefusedWith(entry, Code.SESSIONEXPIRED);

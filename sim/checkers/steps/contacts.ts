@@ -1,6 +1,8 @@
 /** The clients' connections to each server, from which follows what a learner may tell its leader about sessions. */
 import type { Millis } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
+import { KEPT_WRITE_BYTES } from "../../../core/limits.ts";
+import { OpCode, WRITES } from "../../../core/protocol/op-codes.ts";
 import type { Touch } from "../../../core/protocol/quorum-packets.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import type { Finding } from "../../base/finding.ts";
@@ -28,19 +30,41 @@ export interface Contact {
   reportedAt: Micros;
   /** The leader has called the session valid since the handshake. */
   isValidated: boolean;
+  /** When the handshake was sent, and whether a server in a quorum has accepted it. */
+  readonly openedAt: Micros;
+  isGranted: boolean;
+  readonly isResumed: boolean;
+  /** The replies and watch events that the server has sent. */
+  packets: number;
+  /** When the client sent its last request, and the last one after which it had all its replies. */
+  sentAt: Micros;
+  heardAt: Micros;
+  readonly xids: Set<number>;
+  /** The xids of the large writes and reconfigurations without a reply. */
+  readonly unrepeatable: Set<number>;
+  closesSession: boolean;
 }
 
 const PRUNE_EVERY = 256;
+const HEADER_BYTES = 8;
 
 export class Contacts extends DefaultMap<string, Set<Contact>> {
+  /** Called when a learner answers a ping. */
+  onReported: ((host: string) => void) | undefined;
   #opened = 0;
 
   constructor() {
     super(() => new Set());
   }
 
-  open(host: string, session: bigint, timeout: number, partial: PartialRequest, serverEnd: TappedEnd): Contact {
-    const contact = {
+  open(
+    host: string,
+    { session, timeout }: Pick<Contact, "session" | "timeout">,
+    partial: PartialRequest,
+    serverEnd: TappedEnd,
+    now: Micros,
+  ): Contact {
+    const contact: Contact = {
       session,
       timeout,
       partial,
@@ -50,6 +74,15 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
       unreported: undefined,
       reportedAt: -1,
       isValidated: false,
+      openedAt: now,
+      isGranted: false,
+      isResumed: session !== 0n,
+      packets: 0,
+      sentAt: now,
+      heardAt: now,
+      xids: new Set(),
+      unrepeatable: new Set(),
+      closesSession: false,
     };
     if (++this.#opened % PRUNE_EVERY === 0) this.forEach(dropRepeatedAttempts);
     this.of(host).add(contact);
@@ -81,7 +114,25 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
   }
 }
 
-function grantedTo({ timeout }: Contact, { minSessionTimeout, maxSessionTimeout }: ServerConfig): Millis {
+/** `bodyBytes` is the size of the request without its xid and type. */
+export function noteRequest(contact: Contact, xid: number, type: number, bodyBytes: number, now: Micros): void {
+  contact.unanswered++;
+  contact.sentAt = now;
+  contact.closesSession ||= type === OpCode.closeSession;
+  if (!WRITES.has(type)) return;
+  contact.xids.add(xid);
+  if (type === OpCode.reconfig || HEADER_BYTES + bodyBytes >= KEPT_WRITE_BYTES) contact.unrepeatable.add(xid);
+}
+
+export function noteReply(contact: Contact, xid: number, now: Micros): void {
+  contact.packets++;
+  contact.answeredAt = now;
+  contact.unrepeatable.delete(xid);
+  if (contact.unreported?.xid === xid) contact.unreported.answeredAt = Math.min(contact.unreported.answeredAt, now);
+  if (--contact.unanswered === 0) contact.heardAt = contact.sentAt;
+}
+
+export function grantedTo({ timeout }: Contact, { minSessionTimeout, maxSessionTimeout }: ServerConfig): Millis {
   return Math.min(Math.max(timeout, minSessionTimeout), maxSessionTimeout);
 }
 

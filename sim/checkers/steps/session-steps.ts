@@ -29,7 +29,7 @@ import type { TappedEnd } from "../../wire/tap.ts";
 import { restoreNotedBy } from "../../workload/admin.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 import type { Contact } from "./contacts.ts";
-import { Contacts } from "./contacts.ts";
+import { Contacts, noteReply, noteRequest } from "./contacts.ts";
 import { KeyFacts } from "./key-facts.ts";
 import { PartialRequest } from "./partial-request.ts";
 import type { ReportStep } from "./steps.ts";
@@ -178,12 +178,13 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       connectRequest: (request) => {
         [hello, restoredIn] = [this.#helloOf(host, request), this.#restoredIn];
         const partial = new PartialRequest(decoder, serverEnd, this.#setup.now);
-        contact = this.contacts.open(host, hello.session, hello.timeout, partial, serverEnd);
+        contact = this.contacts.open(host, hello, partial, serverEnd, this.#setup.now());
       },
       connectResponse: (response) => {
         if (hello === undefined) return;
         session = response.sessionId;
         contact.session ||= session;
+        contact.isGranted = response.timeOut > 0 && !response.readOnly;
         [contact.unanswered, contact.answeredAt] = [contact.unanswered - 1, this.#setup.now()];
         if (
           response.protocolVersion !== 0 ||
@@ -194,7 +195,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
         if (restoredIn === this.#restoredIn) this.#onAnswer(client, host, hello, response, contact);
       },
       request: ({ xid, type }, body: Reader) => {
-        contact.unanswered++;
+        noteRequest(contact, xid, type, body.remaining, this.#setup.now());
         const renews =
           xid > 0 ? type !== OpCode.sasl && type !== OpCode.auth : xid === Xids.ping && contact.unanswered === 1;
         // A server renews a session once in a millisecond of its clock.
@@ -209,14 +210,13 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       notification: (event, { zxid, err }) => {
         if (err !== 0 || event.state !== SYNC_CONNECTED)
           wrong("a watch event has no error, and the state SyncConnected");
+        if (hello !== undefined) contact.packets++;
         if (zxid < 0) events.push(event);
       },
       reply: ({ xid, zxid, err }, body) => {
         if (hello === undefined) return;
-        contact.answeredAt = this.#setup.now();
-        if (contact.unreported?.xid === xid)
-          contact.unreported.answeredAt = Math.min(contact.unreported.answeredAt, contact.answeredAt);
-        if (--contact.unanswered < 0) wrong("a request has one reply");
+        noteReply(contact, xid, this.#setup.now());
+        if (contact.unanswered < 0) wrong("a request has one reply");
         if (xid < 0 && body.remaining > 0) wrong("the reply to a ping, an auth packet or setWatches has no body");
         if (
           xid === Xids.ping &&

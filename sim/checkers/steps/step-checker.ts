@@ -26,7 +26,7 @@ export class StepChecker {
   readonly listeners: readonly Observer[];
   readonly zab: ZabSteps;
   readonly servers: ServerSteps;
-  readonly #sessions: SessionSteps;
+  readonly sessions: SessionSteps;
   /** A server has run with another's id, which excuses violations of Z1. */
   hasTwin = false;
 
@@ -42,24 +42,24 @@ export class StepChecker {
     const hasClosed = (host: string, session: bigint): boolean =>
       this.zab.hasClosed(host, session, setup.disks.payloads);
     const isQuorumAlone = (host: string): boolean => this.zab.isQuorumAlone(host);
-    this.#sessions = new SessionSteps({ now, isStandalone: () => false, isQuorumAlone, serverOf, hasClosed }, report);
+    this.sessions = new SessionSteps({ now, isStandalone: () => false, isQuorumAlone, serverOf, hasClosed }, report);
     const twins: Observer = { onFault: ({ kind }) => void (this.hasTwin ||= kind === "twin") };
-    this.listeners = [this.servers, this.#sessions, twins];
+    this.listeners = [this.servers, this.sessions, twins];
   }
 
   get premises(): number {
-    return this.zab.premises + this.#sessions.premises;
+    return this.zab.premises + this.sessions.premises;
   }
 
   /** The parts of the run that were not checked, because the specification does not describe them. */
   get unchecked(): string[] {
     const twin = this.hasTwin ? "the guards of Z1, once a server ran with another's id" : undefined;
-    return [twin, this.zab.unchecked ?? this.#sessions.unchecked].filter((part) => part !== undefined);
+    return [twin, this.zab.unchecked ?? this.sessions.unchecked].filter((part) => part !== undefined);
   }
 
   /** Call it before the servers start. */
   listen(network: Tappable): void {
-    listen(network, this.#sessions, new PeerSteps(this.zab, this.#sessions));
+    listen(network, this.sessions, new PeerSteps(this.zab, this.sessions));
   }
 
   /** For an ensemble without SASL between its servers, which have not started. `disks` must be listening already. */
@@ -76,7 +76,7 @@ export class StepChecker {
   }
 
   stop(): void {
-    this.zab.isOff = this.#sessions.isOff = true;
+    this.zab.isOff = this.sessions.isOff = true;
   }
 }
 

@@ -1,12 +1,14 @@
 /** The rows of the table of checkers that are about the behaviour of one running server. */
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { limitsOf } from "../../../core/limits.ts";
+import type { Peer } from "../../../core/server/peer/peer.ts";
 import { finding } from "../../base/finding.ts";
 import { checkBusyWaiting } from "../../checkers/busy-waiting.ts";
 import { DeadSessions } from "../../checkers/dead-sessions.ts";
 import { DerivedState } from "../../checkers/derived-state.ts";
 import { Fallbacks } from "../../checkers/fallbacks.ts";
-import { Load } from "../../checkers/load.ts";
+import { Holds } from "../../checkers/holds.ts";
+import { CLOSING_LIMITS, Load } from "../../checkers/load.ts";
 import { Reasons } from "../../checkers/reasons.ts";
 import { loadDelayOf } from "../../scenario/bounds.ts";
 import type { Check, CheckedRun } from "./check.ts";
@@ -72,6 +74,22 @@ export function load({ kind, scenario, ensemble, history, checkers, crossings, r
     premises: () => ({ L11: checker.premises, L12: checker.boundPremises }),
     unchecked: () => [checker.unchecked],
   };
+}
+
+export function holds({ world, processes, checkers, crossings, report }: CheckedRun): Check {
+  const { sessions } = checkers.steps;
+  const checker = new Holds({
+    contacts: sessions.contacts,
+    seesClients: () => !sessions.isOff,
+    seesLinks: () => sessions.seesLinks(),
+    now: () => world.now,
+    clockOf: (host) => world.host(host).clock.monotonic(world.now),
+    peerOf: (host) => processes.get(host) as Peer,
+    payloadOf: (zxid) => checkers.truth.payloads.get(zxid),
+    closesAtLimits: () => CLOSING_LIMITS.reduce((sum, limit) => sum + crossings.timesOf(limit), 0),
+    report,
+  });
+  return { observers: [checker], inspector: checker, premises: () => ({ S2: checker.held, L13: checker.premises }) };
 }
 
 export function busyWaiting({ ensemble, report }: CheckedRun): Check {

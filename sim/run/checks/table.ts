@@ -50,5 +50,9 @@ export const CHECKERS: readonly Row[] = [
   { create: disk.earlySnapshots },
   { create: server.busyWaiting },
   { create: server.load, skips: { procedure: "it has no phases" } },
+  {
+    create: server.holds,
+    skips: { standalone: NO_QUORUM, procedure: "an operator replaces its members' histories and configurations" },
+  },
   { create: server.probes, skips: { procedure: "it has no probes" } },
 ];
