@@ -220,10 +220,11 @@ export class Holds implements Observer, Inspector {
 
   #mayClose(host: string, gap: Gap, contact: Contact): boolean {
     const { clockOf, now, peerOf, closesAtLimits } = this.#setup;
-    const { config, ensemble, view, myId } = peerOf(host);
+    const { config, ensemble, view, myId, role } = peerOf(host);
     if (gap.closesAll || clockOf(host) >= this.#endOfHold(host, gap, contact, gap.confirmedAt)) return true;
-    // An observer without a log that gets a vote begins with a snapshot, as after SNAP.
-    if (gap.role === "observing" && !ensemble.observerLogs && view.isVoter(myId)) return true;
+    // An observer that has to keep a log from now on begins it with a snapshot, as after SNAP.
+    const keepsLog = view.isVoter(myId) || role?.kind === "following";
+    if (gap.role === "observing" && !ensemble.observerLogs && keepsLog) return true;
     if (contact.closesSession || isGivenUp(gap, contact) || closesAtLimits() > gap.closesAtLimits) return true;
     if (contact.unrepeatable.size > 0 || (config.requestThrottleLimit > 0 && contact.unanswered > 0)) return true;
     // The idle timeout still applies. The margin is for a fast clock.

@@ -15,9 +15,9 @@ import type { DrawOptions } from "./draw-scenario.ts";
 import { drawSettings } from "./draw-settings.ts";
 
 const TICK: Millis = 100;
-/** All servers serve by this time, and the clients have reached theirs. */
-const READY_AT: Millis = 200;
-const LOST_AT: Millis = 300;
+/** By this time the clients have reached their servers, and a server dials at once for a link that breaks. */
+const READY_AT: Millis = 1000;
+const LOST_AT: Millis = READY_AT + 100;
 /** An election ends well within this time, and a hold lasts longer. */
 const ELECTION: Millis = 150;
 const CALM_AT: Millis = LOST_AT + 2 * ELECTION;
