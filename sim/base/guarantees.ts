@@ -75,7 +75,7 @@ export const GUARANTEES: readonly Guarantee[] = [
       {
         id: "unanswered-write",
         title: "A write that loses its connection",
-        text: "The write can take effect after a read on the session's next connection, so call `sync` before you check its outcome. It cannot take effect after a later write of the session, unless it closes the session or a member runs Apache.",
+        text: "If the session is local, or a member runs Apache or an earlier release, the write can take effect after a read on the session's next connection. So call `sync` before you check its outcome. It cannot take effect after a later write of the session, unless it closes the session or a member runs Apache.",
       },
       {
         id: "auth-order",

@@ -112,6 +112,12 @@ const SHOWS = {
     const isAnyApplied = async () => (await Promise.all(paths.map((path) => has(observer, path)))).includes(true);
     await until("a write is applied after its check", isAnyApplied, LONG);
   },
+  async "closed at elections"({ leader, followers: [follower] }) {
+    const client = await clientAt(follower);
+    await leader.kill();
+    expect(await client.send(create("/elected"))).toBeUndefined();
+    await ensemble.restart(leader);
+  },
   // The leader's threads race after the stall, so it may take several.
   async "expiry after a stall"({ leader, followers: [follower], observer }) {
     let stalls = 0;

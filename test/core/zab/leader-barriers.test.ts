@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { Reader } from "../../../core/jute/reader.ts";
 import { Request } from "../../../core/pipeline/request.ts";
+import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import {
   readRevalidateReply,
@@ -134,13 +135,28 @@ describe("sync", () => {
 });
 
 describe("a session that a client resumes", () => {
-  test("a live one is accepted at once, and an unknown one is refused after a round", () => {
+  test("an unknown one is refused after a round, and no txn is logged", () => {
     const { bench, one } = established();
     const unknown = resume(bench, UNKNOWN);
-    expect([resume(bench, LOCAL_SESSION), unknown]).toEqual([[true], []]);
-    expect(bench.leader.describe().pendingSyncs).toBe(0);
+    expect([unknown, bench.leader.outstanding, bench.leader.describe().pendingSyncs]).toEqual([[], 0, 0]);
     answerPing(one, "0:1");
     expect(unknown).toEqual([false]);
+  });
+
+  test("a live one is accepted when its move is committed, without a round", () => {
+    const { bench, one } = established();
+    const answers = resume(bench, LOCAL_SESSION);
+    bench.run();
+    expect([answers, one.takeHeard()]).toEqual([[], ["PROPOSAL 1:1"]]);
+    one.ack(z("1:1"));
+    expect(answers).toEqual([true]);
+    expect(bench.committed[0]).toMatchObject({ session: LOCAL_SESSION, xid: 0, txn: { err: Code.SESSIONMOVED } });
+  });
+
+  test("a leader whose zxids run out with the move does not answer", () => {
+    const { bench, one } = established({ ensemble: { initialCounter: 0xffff_fffe } });
+    revalidate(one, LOCAL_SESSION);
+    expect([bench.left, one.takeHeard()]).toEqual(["the epoch has run out of zxids", []]);
   });
 
   test("a closing one is refused only when its end is committed", () => {
@@ -160,24 +176,23 @@ describe("a session that a client resumes", () => {
     expect(resume(bench, UNKNOWN)).toEqual([false]);
   });
 
-  test.each([
-    ["Vivarium's follower gets a live one first", true, 1, { session: UNKNOWN, valid: false }],
-    ["Apache's follower gets the answers in order", false, 0, { session: LOCAL_SESSION, valid: true }],
-  ])("%s", (_, isVivarium, atOnce, last) => {
-    const { one, two } = withBoth({ voters: FIVE }, { isVivarium });
-    revalidate(one, UNKNOWN);
-    revalidate(one, LOCAL_SESSION);
-    expect(one.takeHeard().filter((line) => line.startsWith("REVALIDATE"))).toHaveLength(atOnce);
-    for (const token of ["0:1", "0:2"]) for (const learner of [one, two]) answerPing(learner, token);
-    expect(readRevalidateReply(one.lastData)).toEqual(last);
-  });
-
-  test("a close that is proposed while a live session waits for its turn does not refuse it", () => {
+  test("Apache's follower gets the answers in order", () => {
     const { bench, one, two } = withBoth({ voters: FIVE }, { isVivarium: false });
     revalidate(one, UNKNOWN);
     revalidate(one, LOCAL_SESSION);
+    expect(one.takeHeard().filter((line) => line.startsWith("REVALIDATE"))).toEqual([]);
+    bench.run();
+    for (const learner of [one, two]) learner.ack(z("1:1"));
+    expect(one.takeHeard().filter((line) => line.startsWith("REVALIDATE"))).toHaveLength(2);
+    expect(readRevalidateReply(one.lastData)).toEqual({ session: LOCAL_SESSION, valid: true });
+  });
+
+  test("a close that is proposed while a live session waits for its move does not refuse it", () => {
+    const { bench, one, two } = withBoth({ voters: FIVE });
+    revalidate(one, LOCAL_SESSION);
     submit(bench, OpCode.closeSession, () => {});
-    for (const token of ["0:1", "0:2"]) for (const learner of [one, two]) answerPing(learner, token);
+    bench.run();
+    for (const learner of [one, two]) learner.ack(z("1:1"));
     expect(readRevalidateReply(one.lastData)).toEqual({ session: LOCAL_SESSION, valid: true });
   });
 

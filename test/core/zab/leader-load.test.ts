@@ -127,7 +127,13 @@ describe("the writes that a learner forwards beyond its bound", () => {
   test("fail if their session has moved, also if it has returned", () => {
     const { one, two, finish } = flooded();
     for (const learner of [two, one]) learner.say((w) => writeRevalidate(w, SESSION, 10_000));
-    expect(one.takeHeard().at(-1)).toMatch(/^REVALIDATE/);
+    expect(one.takeHeard().at(-1)).toBe("PROPOSAL 1:5");
+    expect(finish()).toBe(2);
+  });
+
+  test("fail if their session is resumed at the same learner, whose new connection may use the same xids", () => {
+    const { one, finish } = flooded();
+    one.say((w) => writeRevalidate(w, SESSION, 10_000));
     expect(finish()).toBe(2);
   });
 

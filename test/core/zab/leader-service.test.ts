@@ -82,11 +82,13 @@ describe("requests that learners forward", () => {
     openSession(all, all.one);
     forward(all.two, OpCode.create, createBody("/a"));
     all.two.say((w) => writeRevalidate(w, SESSION, 10_000));
+    commitAll(all);
     expect(readRevalidateReply(all.two.lastData)).toEqual({ session: SESSION, valid: true });
     forward(all.two, OpCode.create, createBody("/b"));
     forward(all.one, OpCode.create, createBody("/c"));
     commitAll(all);
-    expect(all.bench.committed.slice(1).map(codeOf)).toEqual([Code.SESSIONMOVED, Code.OK, Code.SESSIONMOVED]);
+    const requested = all.bench.committed.slice(1).filter(({ xid }) => xid !== 0);
+    expect(requested.map(codeOf)).toEqual([Code.SESSIONMOVED, Code.OK, Code.SESSIONMOVED]);
   });
 
   test("requests from a reconnected learner are refused until the session is revalidated", () => {

@@ -63,6 +63,14 @@ const SHOWS = {
     await world.sleep(1000);
     return world.tree().has("/late");
   },
+  async "closed at elections"(world) {
+    const zk = await holderAt(world, followersOf(world)[0]);
+    const states = [];
+    zk.onState((state) => states.push(state));
+    world.crash(world.leader, 1000);
+    await world.sleep(1000);
+    return states.includes("connecting");
+  },
   async "inexact quota"(world) {
     const zk = await world.connect();
     await zk.create("/zookeeper/quota/q");
@@ -106,13 +114,20 @@ test.each(["stale sync", "false expiry", "inexact quota"])("a saved run of forma
   expect([await isSeen(name, replay(6)), await isSeen(name, replay(7))]).toEqual([true, false]);
 });
 
+test("a saved run of format 9 still loses its connections at an election", async () => {
+  const replay = (version) => (body) => runOnce(planOf(ONCE, { version, seed: 1, faults: [] }), body);
+  const name = "closed at elections";
+  expect([await isSeen(name, replay(9)), await isSeen(name, replay(10))]).toEqual([true, false]);
+});
+
 test("torture takes the target, and refuses another", async () => {
   const run = (target) => (body) => torture({ ...MODES[0], plan: ONCE }, body, { first: 1, count: 1, target });
   expect([await isSeen("no lease", run()), await isSeen("no lease", run("vivarium"))]).toEqual([true, false]);
   await expect(isSeen("no lease", run("java"))).rejects.toThrow(TypeError);
 });
 
-test("each behaviour has a remedy", () => expect(Object.keys(REMEDIES)).toEqual(Object.keys(APACHE_BEHAVIOURS)));
+test("each behaviour that a report can blame has a remedy", () =>
+  expect(Object.keys(REMEDIES)).toEqual(Object.keys(APACHE_BEHAVIOURS).filter((name) => name !== "closed at elections")));
 
 function rowsOf(page, heading) {
   const text = fs.readFileSync(new URL(`../../../docs/${page}`, import.meta.url), "utf8");

@@ -6,7 +6,7 @@ import { PartialRequest } from "../../../../sim/checkers/steps/partial-request.t
 test("repeated handshakes without an answer do not pile up, and still explain a report", () => {
   const contacts = new Contacts();
   const connect = (session, open) =>
-    contacts.open("server1", session, 30_000, new PartialRequest({}, { open }, () => 0), { open });
+    contacts.open("server1", { session, timeout: 30_000 }, new PartialRequest({}, { open }, () => 0), { open }, 0);
   connect(1n, false);
   connect(2n, false);
   const waiting = connect(2n, true);
