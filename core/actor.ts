@@ -257,6 +257,7 @@ export type ServerMark =
   | "sessionExpired"
   | "localSessionExpired"
   | "connectionsKept"
+  | "keptSessionsReported"
   | "submittedAgain"
   | "passwordsOutdated"
   | "publicPasswords";

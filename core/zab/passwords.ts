@@ -72,7 +72,7 @@ export class SessionPasswords {
 
   // Clients
 
-  /** No client is connected, and each one will be issued the present kind of password. */
+  /** During a change no connection is held, so each client will be issued the present kind of password. */
   onServing(sessions: SessionTracker): void {
     this.#change = this.state?.isSettled === false ? new PasswordChange(sessions) : undefined;
   }

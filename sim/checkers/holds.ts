@@ -47,6 +47,9 @@ class Member {
   role: RoleName = "looking";
   /** Its leases began no earlier. */
   confirmedAt: Millis = 0;
+  /** The same for the last epoch. Those leases go on, in `keptFrom`, until the leader has confirmed the kept sessions. */
+  lastLease: Millis = 0;
+  keptFrom: Millis | undefined;
   /** Of a leader: when it made each proposal that is not committed. */
   readonly proposedAt = new Map<number, Millis>();
   readonly applied: { readonly at: Micros; readonly zxid: number }[] = [];
@@ -67,13 +70,16 @@ interface Gap {
   /** How many txns the member had applied by then. */
   readonly applied: number;
   readonly confirmedAt: Millis;
+  /** The leases may have begun later, because the wire does not show that time. */
+  readonly isEstimate: boolean;
   readonly passwords: PasswordState;
-  readonly closesAtLimits: number;
   readonly givenUp: ReadonlyMap<string, Micros>;
   /** The connections that were open, with the packets that each had been sent after the event that ended the role. */
   readonly open: Map<Contact, number | undefined>;
   /** The latest time at which the leases may have begun. Set after that event. */
   confirmedBy: Millis | undefined;
+  /** The newest configuration that the member has activated since. */
+  activated: number | undefined;
   /** Something has happened that closes every connection. */
   closesAll: boolean;
   isOver: boolean;
@@ -85,7 +91,8 @@ export class Holds implements Observer, Inspector {
   premises = 0;
   readonly #setup: HoldSetup;
   readonly #members = new DefaultMap<string, Member>(() => new Member());
-  readonly #globalSessions = new Set<bigint>();
+  /** Each close at a limit excuses one connection. */
+  #closedAtLimits = 0;
 
   constructor(setup: HoldSetup) {
     this.#setup = setup;
@@ -103,20 +110,22 @@ export class Holds implements Observer, Inspector {
     const { ensemble, passwords } = this.#setup.peerOf(host);
     const [before, now] = [gap.passwords, passwords.state!];
     gap.closesAll ||= epoch !== gap.epoch + 1 || (role === "leading" && ensemble.leaderServes === false);
+    gap.closesAll ||= gap.activated !== undefined && !member.applied.some(({ zxid }) => zxid === gap.activated);
     gap.closesAll ||= !now.isSettled || now.key !== before.key || now.isSecret !== before.isSecret;
   }
 
   #begin(host: string, member: Member): void {
-    const { contacts, clockOf, peerOf, closesAtLimits } = this.#setup;
+    const { contacts, clockOf, peerOf } = this.#setup;
     const open = [...contacts.of(host)].filter((one) => one.isGranted && isOpen(one));
     member.gaps.push({
       epoch: member.epoch,
       role: member.role,
       since: clockOf(host),
       applied: member.applied.length,
-      confirmedAt: member.confirmedAt,
+      confirmedAt: member.keptFrom ?? member.confirmedAt,
+      isEstimate: member.role === "leading" || member.keptFrom !== undefined,
+      activated: undefined,
       passwords: peerOf(host).passwords.state!,
-      closesAtLimits: closesAtLimits(),
       givenUp: new Map(member.givenUp),
       open: new Map(open.map((one) => [one, undefined])),
       confirmedBy: undefined,
@@ -125,6 +134,8 @@ export class Holds implements Observer, Inspector {
     });
     this.premises += open.length;
     member.epoch = 0;
+    member.lastLease = member.keptFrom ?? member.confirmedAt;
+    member.keptFrom = undefined;
     member.givenUp.clear();
     member.proposedAt.clear();
   }
@@ -137,7 +148,10 @@ export class Holds implements Observer, Inspector {
     this.#members.of(host).leaves = true;
   }
   onMark(host: string, mark: ServerMark, session?: string): void {
-    if (mark === "quorumLost") this.#members.of(host).hasLostQuorum = true;
+    const member = this.#members.of(host);
+    if (mark === "quorumLost") member.hasLostQuorum = true;
+    if (mark === "connectionsKept" && member.role !== "leading") member.keptFrom = member.lastLease;
+    if (mark === "keptSessionsReported") member.keptFrom = undefined;
     if (mark === "sessionExpired") this.onDroppedClient(host, session!);
   }
   onDroppedClient(host: string, session: string): void {
@@ -166,8 +180,8 @@ export class Holds implements Observer, Inspector {
   onApplied(host: string, zxid: number): void {
     this.#members.of(host).applied.push({ at: this.#setup.now(), zxid });
   }
-  onSessionOpened(_host: string, session: bigint): void {
-    this.#globalSessions.add(session);
+  onActivated(host: string, version: number): void {
+    for (const gap of this.#members.of(host).gaps) gap.activated = version;
   }
   onExit(host: string): void {
     this.#members.delete(host);
@@ -179,7 +193,7 @@ export class Holds implements Observer, Inspector {
     if (event === "asked to stop") this.#excuse(host.name);
     for (const gap of this.#setup.seesClients() ? member.gaps : []) {
       // An answer to a ping is not sent if its event ends the role.
-      const isKnown = gap.role !== "leading" && event !== "received" && this.#setup.seesLinks();
+      const isKnown = !gap.isEstimate && event !== "received" && this.#setup.seesLinks();
       gap.confirmedBy ??= isKnown ? gap.confirmedAt : gap.since;
       for (const contact of gap.open.keys()) this.#check(host, event, gap, contact);
     }
@@ -196,10 +210,9 @@ export class Holds implements Observer, Inspector {
     if (contact.packets > packets && (isClosed || !gap.isOver))
       report("S2", finding`${{ server: host.name }} sent on ${subject()} without serving it, ${after()}`);
     if (!isOpen(contact)) {
-      gap.open.delete(contact);
       if (isClosed && !this.#mayClose(host.name, gap, contact))
         report("L13", finding`${{ server: host.name }} closed ${subject()} without need, ${after()}`);
-      return;
+      return void gap.open.delete(contact);
     }
     // It may take a while to send the last replies before it closes.
     if (contact.closesSession || isGivenUp(gap, contact)) return void gap.open.delete(contact);
@@ -225,24 +238,26 @@ export class Holds implements Observer, Inspector {
     // An observer that has to keep a log from now on begins it with a snapshot, as after SNAP.
     const keepsLog = view.isVoter(myId) || role?.kind === "following";
     if (gap.role === "observing" && !ensemble.observerLogs && keepsLog) return true;
-    if (contact.closesSession || isGivenUp(gap, contact) || closesAtLimits() > gap.closesAtLimits) return true;
-    if (contact.unrepeatable.size > 0 || (config.requestThrottleLimit > 0 && contact.unanswered > 0)) return true;
+    if (contact.closesSession || isGivenUp(gap, contact) || (gap.isOver && contact.unrepeatable.size > 0)) return true;
+    const wasNeverHeld = gap.open.get(contact) === undefined;
+    if (wasNeverHeld && config.requestThrottleLimit > 0 && contact.unanswered > 0) return true;
     // The idle timeout still applies. The margin is for a fast clock.
     if (now() - contact.heardAt > (grantedTo(contact, config) * MICROS_PER_MILLI) / 2) return true;
-    return this.#hasLostSession(host, gap, contact);
+    if (this.#hasLostSession(host, gap, contact)) return true;
+    return this.#closedAtLimits < closesAtLimits() && ++this.#closedAtLimits > 0;
   }
 
-  /** Whether the session is local, or has had a txn that neither opened this connection nor came from it. */
+  /** Whether the session is local or has moved, or has had a txn of another connection since the role ended. */
   #hasLostSession(host: string, gap: Gap, contact: Contact): boolean {
     let isGlobal = false;
     for (const [i, { at, zxid }] of this.#members.of(host).applied.entries()) {
       const payload = at < contact.openedAt ? undefined : this.#setup.payloadOf(zxid);
       const entry = payload && readTxnEntry(new Reader(payload));
       if (entry?.header.clientId !== contact.session || contact.xids.has(entry.header.cxid)) continue;
-      if (isGlobal) return true;
-      // A leader also logs a move for another member's local session.
-      const resumes = contact.isResumed && isMove(entry) && this.#globalSessions.has(contact.session);
-      isGlobal = i < gap.applied && (resumes || entry.header.type === OpCode.createSession);
+      const { type } = entry.header;
+      // The first move or createSession has opened this connection.
+      if (i >= gap.applied || type === OpCode.closeSession || (isGlobal && isMove(entry))) return true;
+      isGlobal ||= isMove(entry) || type === OpCode.createSession;
     }
     return !isGlobal;
   }

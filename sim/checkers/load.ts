@@ -139,7 +139,7 @@ export class Load implements Observer {
 function sizeOf(payload: Uint8Array | undefined): number {
   if (payload === undefined) return 0;
   const { type, cxid } = readTxnHeader(new Reader(payload));
-  return cxid === 0 || type === OpCode.closeSession ? 0 : REQUEST_WORK / 2 + payload.length;
+  return cxid <= 0 || type === OpCode.closeSession ? 0 : REQUEST_WORK / 2 + payload.length;
 }
 
 /** The most by which a fault delays a packet or a sync. Infinity for a fault that does more than delay. */

@@ -5,6 +5,7 @@
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf } from "../../core/base/zxid.ts";
 import { Reader } from "../../core/jute/reader.ts";
+import { MOVE_XID } from "../../core/pipeline/moves.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
@@ -146,7 +147,7 @@ export class Marks implements Observer {
   countTxnMarks(txns: readonly TxnEntry[]): void {
     const reapMarks = new Map<string, Mark>();
     for (const { header, txn } of txns) {
-      if (txn.type === OpCode.error && txn.err === Code.SESSIONMOVED && header.cxid !== 0)
+      if (txn.type === OpCode.error && txn.err === Code.SESSIONMOVED && header.cxid !== MOVE_XID)
         this.mark("request of a moved session refused");
       for (const part of txn.type === OpCode.multi ? txn.txns : [txn]) {
         if (part.type === OpCode.createContainer) reapMarks.set(part.path, "container reaped");

@@ -67,8 +67,8 @@ export class Operations {
       const expires = call === undefined && type === OpCode.closeSession;
       const ends = expires ? (this.#owners.get(clientId) ?? "") : "";
       const { txn } = entry;
-      const error =
-        txn.type === OpCode.error ? codeName(txn.err) : firstError(txn.type === OpCode.multi ? txn.txns : []);
+      const hasFailed = txn.type === OpCode.error && !isMove(cxid, txn);
+      const error = hasFailed ? codeName(txn.err) : firstError(txn.type === OpCode.multi ? txn.txns : []);
       const closes = type === OpCode.closeSession ? clientId : undefined;
       const voters = votersIn(payload)?.voters;
       const operation: Operation = { call, what, zxid, writes: true, begins, ends, closes, error, voters };

@@ -56,19 +56,19 @@ testWith("POSIX signals")("a stop of the leader spares the other members' client
   const events = [];
   for (const zk of idle) await zk.exists("/later", { watch: ({ type }) => events.push(type) });
 
-  const epochs = [0n, 0n];
+  const epochs = [0, 0];
   async function write(zk, i) {
     const path = await zk.create(`/counter${i}`);
-    for (let version = 0; epochs[i] < 2n; version += 4) {
+    for (let version = 0; epochs[i] < 2; version += 4) {
       // Each write needs the version that the one before it leaves. The read must see two of them exactly.
       const set = (nth) => zk.setData(path, "x", { version: version + nth });
       const [, , read] = await Promise.all([set(0), set(1), zk.exists(path), set(2), set(3)]);
       expect(read.version).toBe(version + 2);
-      epochs[i] = read.mzxid >> 32n;
+      epochs[i] = Math.floor(read.mzxid / 2 ** 32);
     }
   }
   const writers = Promise.all(busy.map(write));
-  await eventually(() => expect(epochs).toEqual([1n, 1n]));
+  await eventually(() => expect(epochs).toEqual([1, 1]));
   leader.child.kill("SIGTERM");
   await writers;
   await busy[0].create("/later");
@@ -86,7 +86,9 @@ test("an abandoned connection cannot write after an election", { timeout: 300_00
   const hello = { protocolVersion: 0, lastZxidSeen: 0, timeOut: SESSION, sessionId: 0n, passwd: new Uint8Array(16) };
   abandoned.write(frame((w) => writeConnectRequest(w, hello)));
   const { sessionId, passwd } = readConnectResponse(new Reader((await once(abandoned, "data"))[0], 4));
-  const present = await open(second.server.clientPort, { session: { id: sessionId, password: new Uint8Array(passwd) } });
+  const present = await open(second.server.clientPort, {
+    session: { id: sessionId, password: new Uint8Array(passwd) },
+  });
   await present.sync("/");
   const closed = new Promise((resolve) => abandoned.on("close", resolve));
 

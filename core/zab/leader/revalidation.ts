@@ -1,7 +1,7 @@
 /** A leader's answer to a client that resumes its session, here or at a learner. It may wait at a barrier (barriers.ts). */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
-import { SESSION_NONE } from "../../base/ids.ts";
+import { MOVE_XID } from "../../pipeline/moves.ts";
 import { LOCAL_OWNER, Request } from "../../pipeline/request.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import { Code } from "../../protocol/codes.ts";
@@ -20,27 +20,26 @@ export interface Revalidation {
 
 export function revalidate(cx: Context, state: ServerState, broadcast: Broadcast, asked: Revalidation): void {
   const { session, timeout, link, answer } = asked;
-  const isLogged = !state.bugs.electionsDisconnect && mayBeValid(state, session);
-  if (isLogged) broadcast.prepare.refuse(cx, Request.internal(OpCode.error, cx.now, session), Code.SESSIONMOVED);
-  // An ending leader proposes nothing, and no connection may open without its move.
-  if (isLogged && broadcast.ending !== undefined) return;
+  const needsMove = (): boolean => !state.bugs.electionsDisconnect && state.sessions.isLive(session);
+  const isLogged = needsMove();
+  if (isLogged) {
+    broadcast.prepare.refuse(cx, new Request(undefined, session, MOVE_XID, OpCode.error, cx.now), Code.SESSIONMOVED);
+    // An ending leader proposes nothing, and no connection may open without its move.
+    if (broadcast.ending !== undefined) return;
+  }
 
   const reopen = ({ now }: Context): boolean =>
     state.sessions.reopen(session, timeout, link?.owner ?? LOCAL_OWNER, now);
   const wait = (then: (later: Context) => void): void =>
     broadcast.barriers.add(cx, { kind: "revalidation", link, session, isLogged, answer: then });
-  // The session may be valid by then, if it was local to another server.
-  if (revalidationWaits(state, session)) return wait((later) => answer(later, reopen(later)));
+  if (revalidationWaits(state, session)) {
+    // The session may be valid by then, if it was local to another server.
+    return wait((later) => (needsMove() ? revalidate(later, state, broadcast, asked) : answer(later, reopen(later))));
+  }
   // Decided now, because a close that is proposed during the wait may never be committed.
   const valid = reopen(cx);
   if (isLogged || (link !== undefined && awaitsEarlierAnswers(link))) wait((later) => answer(later, valid));
   else answer(cx, valid);
-}
-
-/** Another member's local session may be about to become global. */
-function mayBeValid({ config, sessions }: ServerState, session: SessionId): boolean {
-  const upgrades = config.ensemble?.localSessionsEnabled === true && config.ensemble.localSessionsUpgradingEnabled;
-  return sessions.isLive(session) || (upgrades && session !== SESSION_NONE);
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Predicates on transactions, shared by the history checkers. */
+import { MOVE_XID } from "../../../core/pipeline/moves.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
@@ -35,7 +36,7 @@ export function isSessionRefusal(entry: TxnEntry): boolean {
 }
 /** The txn that a leader logs when a client resumes its session. It refuses no request. */
 export function isMove(entry: TxnEntry): boolean {
-  return entry.header.cxid === 0 && isRefusedWith(entry, Code.SESSIONMOVED);
+  return entry.header.cxid === MOVE_XID && isRefusedWith(entry, Code.SESSIONMOVED);
 }
 /** Refused because the session is over. */
 export function isEnded(entry: TxnEntry): boolean {

@@ -13,7 +13,7 @@ import type { TreeModel } from "../../model/tree-model.ts";
 import type { Call } from "../../workload/history.ts";
 import { isWrite, pathsOf } from "../../workload/history.ts";
 import type { Count, HistoryOptions } from "./txns.ts";
-import { isEnded, isRefused, isSessionRefusal } from "./txns.ts";
+import { isEnded, isMove, isRefused, isSessionRefusal } from "./txns.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import type { Finding, ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
@@ -155,7 +155,9 @@ export class Writes {
   }
 
   /** Probes have sessions too, whose requests are not recorded. */
-  #checkUnrequested({ header: { clientId, cxid, type, zxid } }: TxnEntry): void {
+  #checkUnrequested(entry: TxnEntry): void {
+    const { clientId, cxid, type, zxid } = entry.header;
+    if (isMove(entry)) return;
     const ownTypes: number[] = clientId === 0n ? [OpCode.deleteContainer] : [OpCode.createSession, OpCode.closeSession];
     if (cxid === 0 && (type === OpCode.error || ownTypes.includes(type))) return;
     if (clientId !== 0n && !this.#sessions.has(clientId)) return;

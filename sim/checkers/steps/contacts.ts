@@ -33,7 +33,6 @@ export interface Contact {
   /** When the handshake was sent, and whether a server in a quorum has accepted it. */
   readonly openedAt: Micros;
   isGranted: boolean;
-  readonly isResumed: boolean;
   /** The replies and watch events that the server has sent. */
   packets: number;
   /** When the client sent its last request, and the last one after which it had all its replies. */
@@ -76,7 +75,6 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
       isValidated: false,
       openedAt: now,
       isGranted: false,
-      isResumed: session !== 0n,
       packets: 0,
       sentAt: now,
       heardAt: now,

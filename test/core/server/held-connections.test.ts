@@ -58,15 +58,35 @@ describe("writes in flight take effect once, in order, and get their replies", (
   test.each([
     ["that the leader never got", [["server1", "server3"]]],
     ["that only the other follower has", [["server3", "server1"]]],
-    ["that only the old leader has", [["server3", "server1"], ["server3", "server2"]]],
-    ["that the member has logged", [["server3", "server2"], ["server1", "server3"]], 1],
+    [
+      "that only the old leader has",
+      [
+        ["server3", "server1"],
+        ["server3", "server2"],
+      ],
+    ],
+    [
+      "that the member has logged",
+      [
+        ["server3", "server2"],
+        ["server1", "server3"],
+      ],
+      1,
+    ],
   ])("those %s", (_, blocks, blocksLater = 0) => {
     const { ensemble, probe, at, block, failOver, counts } = start();
     const client = at("server1");
     const [early, late] = [blocks.slice(0, blocks.length - blocksLater), blocks.slice(blocks.length - blocksLater)];
     for (const link of early) block(...link);
     if (blocksLater > 0) ensemble.strike({ kind: "slowDisk", host: "server1", by: 10, lasts: 10 });
-    const requests = [{ op: "sync", path: "/" }, { op: "exists", path: "/" }, set(0), set(1), { op: "sync", path: "/" }, set(2)];
+    const requests = [
+      { op: "sync", path: "/" },
+      { op: "exists", path: "/" },
+      set(0),
+      set(1),
+      { op: "sync", path: "/" },
+      set(2),
+    ];
     for (const request of requests) client.send(request);
     probe.wait(5);
     for (const link of late) block(...link);
@@ -132,8 +152,9 @@ describe("an abandoned connection", () => {
 
   test.each([
     ["write", set(-1), set(0)],
+    ["invalid create", { op: "create", path: "/a", mode: "persistentWithTtl", ttl: 5 }, set(0)],
     ["empty multi", { op: "multi", ops: [] }, { op: "multi", ops: [set(0)] }],
-  ])("cannot answer a held write by sending a %s with the same xid", (_, late, held) => {
+  ])("cannot answer a held write with its own %s of the same xid", (_, late, held) => {
     const { probe, at, block, failOver } = start();
     const abandoned = at("server1");
     const present = probe.connect("server2").resume(abandoned);
@@ -213,6 +234,21 @@ test("a held write is audited once, and only when its member serves again", () =
   ensemble.heal();
   for (let i = 0; i < 2; i++) client.expectReply("setData");
   expect(audit).toEqual([0, 1].map(() => expect.stringMatching(/operation=setData\tznode=\/\tresult=success/)));
+});
+
+test("a kept connection has its old lease until the new leader has heard of its session", () => {
+  const { ensemble, probe, at, block } = start({ servers: 5, ensemble: { syncLimit: 10 } });
+  const client = at("server1");
+  const since = probe.now;
+  // It learns late that its leader is gone, and is cut off as soon as it serves again.
+  block("server5", "server1");
+  ensemble.crash("server5");
+  probe.wait(2000, () => !ensemble.serving().includes("server1"));
+  probe.wait(200, () => ensemble.serving().includes("server1"));
+  ensemble.partition([["server1"], ["server2", "server3", "server4"]]);
+  expect(client.state).toBe("open");
+  client.expectClosed("the old lease", 2000);
+  expect(probe.now - since).toBeLessThan(1340);
 });
 
 test("a login survives the election", () => {

@@ -150,7 +150,7 @@ describe("a session that a client resumes", () => {
     expect([answers, one.takeHeard()]).toEqual([[], ["PROPOSAL 1:1"]]);
     one.ack(z("1:1"));
     expect(answers).toEqual([true]);
-    expect(bench.committed[0]).toMatchObject({ session: LOCAL_SESSION, xid: 0, txn: { err: Code.SESSIONMOVED } });
+    expect(bench.committed[0]).toMatchObject({ session: LOCAL_SESSION, xid: -118, txn: { err: Code.SESSIONMOVED } });
   });
 
   test("a leader whose zxids run out with the move does not answer", () => {

@@ -87,7 +87,7 @@ describe("requests that learners forward", () => {
     forward(all.two, OpCode.create, createBody("/b"));
     forward(all.one, OpCode.create, createBody("/c"));
     commitAll(all);
-    const requested = all.bench.committed.slice(1).filter(({ xid }) => xid !== 0);
+    const requested = all.bench.committed.slice(1).filter(({ xid }) => xid > 0);
     expect(requested.map(codeOf)).toEqual([Code.SESSIONMOVED, Code.OK, Code.SESSIONMOVED]);
   });
 

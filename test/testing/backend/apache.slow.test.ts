@@ -127,7 +127,9 @@ test("torture takes the target, and refuses another", async () => {
 });
 
 test("each behaviour that a report can blame has a remedy", () =>
-  expect(Object.keys(REMEDIES)).toEqual(Object.keys(APACHE_BEHAVIOURS).filter((name) => name !== "closed at elections")));
+  expect(Object.keys(REMEDIES)).toEqual(
+    Object.keys(APACHE_BEHAVIOURS).filter((name) => name !== "closed at elections"),
+  ));
 
 function rowsOf(page, heading) {
   const text = fs.readFileSync(new URL(`../../../docs/${page}`, import.meta.url), "utf8");
