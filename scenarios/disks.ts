@@ -124,7 +124,7 @@ export const DISKS: readonly NamedScenario[] = [
       ],
       faults: [
         crashAt(500, "server1", { down: 200 }),
-        faultAt(600, { kind: "rot", host: "server1", name: "data/version-2/snapshot.100000004", offset: 100, mask: 1 }),
+        faultAt(600, { kind: "rot", host: "server1", name: "data/version-2/snapshot.100000006", offset: 100, mask: 1 }),
       ],
     }),
     shows: ["broken snapshot passed over"],

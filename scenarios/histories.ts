@@ -6,7 +6,8 @@ import type { NamedScenario } from "./named-scenario.ts";
 import { crashAt, faultAt, partitionAt } from "../sim/faults/records.ts";
 
 /** The second txn of the first epoch, after the createSession. */
-const SECOND = 0x1_0000_0002;
+/** The first write follows the createSession and its move. */
+const FIRST_WRITE = 0x1_0000_0003;
 
 export const HISTORIES: readonly NamedScenario[] = [
   {
@@ -22,7 +23,7 @@ export const HISTORIES: readonly NamedScenario[] = [
       faults: [
         crashAt(300, "server2", { down: 500 }),
         faultAt(
-          { host: "server1", fact: "acknowledged", value: SECOND, nth: 1 },
+          { host: "server1", fact: "acknowledged", value: FIRST_WRITE, nth: 1 },
           { kind: "block", from: "server3", to: "server1", lasts: 300 },
         ),
         crashAt(510, "server3", { down: Infinity }),
@@ -67,9 +68,9 @@ export const HISTORIES: readonly NamedScenario[] = [
           Array.from({ length: 20 }, (_, i) => ({ at: 500 + i, op: "create", path: `/n${i}` })),
         ),
       ],
-      faults: [crashAt({ host: "server1", fact: "logged", nth: 10 }, "server3", { down: 1000 })],
+      faults: [crashAt({ host: "server1", fact: "logged", nth: 11 }, "server3", { down: 1000 })],
     }),
-    shows: ["epoch changed", "write without an answer"],
+    shows: ["epoch changed", "submitted again"],
     historic: "ZOOKEEPER-4541",
     mutant: "log-outlives-role",
   },

@@ -43,14 +43,23 @@ export const READS: readonly NamedScenario[] = [
     scenario: scenario({
       name: "deposed-leader-refuses-newer-client",
       about: "A deposed leader refuses a client that has seen its successor's epoch.",
+      // A global session would wait for a commit, which a deposed leader cannot make.
+      ensemble: { localSessionsEnabled: true },
       clients: [
-        clientAt("server1", [
-          { at: 880, op: "create", path: "/seen" },
-          { at: 950, op: "reconnect", to: "server3" },
-          { at: 951, op: "exists", path: "/seen" },
-        ]),
+        {
+          steps: [
+            { at: 880, op: "create", path: "/seen" },
+            { at: 950, op: "abandon" },
+            { at: 951, op: "exists", path: "/seen" },
+          ],
+        },
       ],
-      faults: OLD_LEADER_COMES_BACK,
+      faults: [
+        faultAt(0, { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 940 }),
+        ...OLD_LEADER_COMES_BACK.slice(0, 2),
+        faultAt(949, { kind: "refuse", host: "server1", port: "client", how: "refused", lasts: 60 }),
+        faultAt(949, { kind: "refuse", host: "server2", port: "client", how: "refused", lasts: 60 }),
+      ].map((one) => ({ ...one, optional: one.fault.kind === "refuse" })),
     }),
     shows: ["client of a newer state refused"],
     told: ["client1 exists /seen: OK"],
@@ -64,6 +73,7 @@ export const READS: readonly NamedScenario[] = [
         clientAt("server1", [{ at: 880, op: "create", path: "/seen" }]),
         clientAt("server1", [
           { at: 200, op: "getData", path: "/", watch: true },
+          { at: 900, op: "reconnect", to: "server2" },
           { at: 950, op: "reconnect", to: "server3" },
           { at: 951, op: "exists", path: "/seen" },
         ]),
@@ -72,7 +82,6 @@ export const READS: readonly NamedScenario[] = [
     }),
     shows: ["client of a newer state refused"],
     told: ["client2 exists /seen: OK"],
-    mutant: "newer-clients-accepted",
   },
   {
     scenario: scenario({

@@ -29,9 +29,9 @@ const CHANGES: readonly Step[] = [
   { at: 400, op: "reconfig", leaving: "4,5" },
   { at: 1000, op: "reconfig", joining: withVote(4, 5), leaving: "1,2" },
 ];
-/** The zxids of the second reconfig and of a write. The createSession and the first reconfig come before them. */
-const JOINED = 0x1_0000_0003;
-const WRITTEN = 0x1_0000_0004;
+/** The zxids of the second reconfig and of a write. The createSession, its move and the first reconfig come before them. */
+const JOINED = 0x1_0000_0004;
+const WRITTEN = 0x1_0000_0005;
 
 export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
   {
@@ -144,7 +144,7 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
       faults: [
         ...LATE,
         ...["server4", "server5"].map((host) =>
-          crash({ says: "PROPOSAL 1:3", from: "server3", to: host, nth: 1 }, host, 100),
+          crash({ says: "PROPOSAL 1:4", from: "server3", to: host, nth: 1 }, host, 100),
         ),
         crash({ host: "server2", fact: "durable", value: JOINED, nth: 1 }, "server3", 100),
       ],
@@ -164,7 +164,7 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
         ...["server4", "server5"].map((host) => slowDisk(999, host, 5)),
         slowDisk(1002, "server3", 30),
         ...["server1", "server2"].map((host) =>
-          crash({ says: "PROPOSAL 1:4", from: "server3", to: host, nth: 1 }, host, 300),
+          crash({ says: "PROPOSAL 1:5", from: "server3", to: host, nth: 1 }, host, 300),
         ),
         crash({ host: "server5", fact: "logged", value: WRITTEN, nth: 1 }, "server3", 300),
       ],

@@ -69,7 +69,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
           { at: 1500, op: "create", path: "/a" },
         ]),
       ],
-      faults: [crashAt({ host: "server4", fact: "logged", nth: 2 }, "server5", { down: 1000 })],
+      faults: [crashAt({ host: "server4", fact: "logged", nth: 3 }, "server5", { down: 1000 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 create /a: OK"],
@@ -188,14 +188,14 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
       ],
       faults: [
         ...["server1", "server2"].map((to) =>
-          faultAt({ says: "PROPOSAL 1:2", from: "server3", to, nth: 1 }, {
+          faultAt({ says: "PROPOSAL 1:3", from: "server3", to, nth: 1 }, {
             kind: "cut",
             from: "server3",
             to,
             how: "reset",
           } as const),
         ),
-        crashAt({ host: "server3", fact: "durable", value: 0x1_0000_0002, nth: 1 }, "server3", { down: 100 }),
+        crashAt({ host: "server3", fact: "durable", value: 0x1_0000_0003, nth: 1 }, "server3", { down: 100 }),
       ],
     }),
     shows: ["epoch changed"],

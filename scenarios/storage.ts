@@ -17,7 +17,7 @@ export const STORAGE: readonly NamedScenario[] = [
         ]),
       ],
       faults: [1, 2, 3].map((id) =>
-        crashAt({ host: "server3", fact: "committed", nth: 2 }, `server${id}`, {
+        crashAt({ host: "server3", fact: "committed", nth: 3 }, `server${id}`, {
           power: "nothing",
           seed: 1,
           down: 100 * id,
@@ -74,8 +74,8 @@ export const STORAGE: readonly NamedScenario[] = [
       ],
       faults: [
         // Only the leader logs its proposal. It then leads again with server1.
-        crashAt({ host: "server3", fact: "proposed", nth: 2 }, "server1", { power: "nothing", down: 600 }),
-        crashAt({ host: "server3", fact: "proposed", nth: 2 }, "server2", { power: "nothing", down: 1400 }),
+        crashAt({ host: "server3", fact: "proposed", nth: 3 }, "server1", { power: "nothing", down: 600 }),
+        crashAt({ host: "server3", fact: "proposed", nth: 3 }, "server2", { power: "nothing", down: 1400 }),
         crashAt({ host: "server3", fact: "established", nth: 2 }, "server1", { power: "nothing", down: 1000 }),
         crashAt({ host: "server3", fact: "established", nth: 2 }, "server3", { down: Infinity }),
       ],
@@ -123,7 +123,7 @@ export const STORAGE: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        crashAt({ host: "server1", disk: "append", name: "/log.", nth: 2 }, "server1", {
+        crashAt({ host: "server1", disk: "append", name: "/log.", nth: 3 }, "server1", {
           power: "prefix",
           seed: 1,
           down: 300,

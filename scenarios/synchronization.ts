@@ -163,7 +163,7 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
       ],
       faults: [
         crashAt(600, "server1", { down: 500 }),
-        crashAt({ host: "server1", disk: "append", name: "snapshot.100000005", nth: 1 }, "server3", { down: Infinity }),
+        crashAt({ host: "server1", disk: "append", name: "snapshot.100000006", nth: 1 }, "server3", { down: Infinity }),
       ],
     }),
     shows: ["SNAP", "synchronisation broken off"],

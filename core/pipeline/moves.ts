@@ -6,6 +6,7 @@
 import { Code } from "../protocol/codes.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { SubTxn, Txn } from "../protocol/txns.ts";
+import type { ServerState } from "./state.ts";
 
 /** No client uses it. Learners match txns to forwarded requests by their xids, and some of those are 0. */
 export const MOVE_XID: number = -118;
@@ -18,4 +19,8 @@ export function isMove(xid: number, txn: Txn | undefined): boolean {
 export function isSessionMoved(txn: Txn | SubTxn): boolean {
   if (txn.type === OpCode.multi) return txn.txns.some(isSessionMoved);
   return txn.type === OpCode.error && txn.err === Code.SESSIONMOVED;
+}
+
+export function logsMoves({ bugs, config }: ServerState): boolean {
+  return !bugs.electionsDisconnect && config.ensemble?.logsMoves !== false;
 }

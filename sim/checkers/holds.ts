@@ -129,7 +129,7 @@ export class Holds implements Observer, Inspector {
       givenUp: new Map(member.givenUp),
       open: new Map(open.map((one) => [one, undefined])),
       confirmedBy: undefined,
-      closesAll: !member.leaves || member.hasLostQuorum,
+      closesAll: !member.leaves || member.hasLostQuorum || peerOf(host).ensemble.logsMoves === false,
       isOver: false,
     });
     this.premises += open.length;

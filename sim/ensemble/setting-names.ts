@@ -22,4 +22,5 @@ export const ENSEMBLE_NAMES: OptionNames<EnsembleConfig> = namesOf(DEFAULT_ENSEM
   leaderServes: true,
   multiAddress: true,
   commitRecordInterval: true,
+  logsMoves: true,
 });

@@ -28,7 +28,8 @@ const SCENARIO: Keys<keyof Scenario | "failure" | "mutants"> = {
   ensemble: [
     "Replication settings, such as `syncLimit`. Unlike on a real server, `emptyStartNeedsAllVoters` is false by",
     "default. Without `commitRecordInterval`, the file `lastCommitted` takes no time to write, and no trigger or",
-    "`diskError` applies to it.",
+    "`diskError` applies to it. With `logsMoves` set to false, a resumed session takes no zxid and every election",
+    "disconnects the clients, as on Apache.",
   ],
   phases: [
     "The optional checks that run after the faults heal. By default, all run except `quorum`, `aftermath` and",

@@ -30,7 +30,7 @@ function restoring(at: readonly string[], more: Partial<Scenario> = {}): Scenari
   const writers = (more.standalone ? ["server1"] : ["server2", "server3"]).map(writer);
   return scenario({ clients: [...admins, ...writers], calmAt: 1100, oneVolume: false, ...more });
 }
-const DURING = { from: 499.9, to: 517 };
+const DURING = { from: 499.9, to: 518 };
 
 describe.each([
   ["a follower", "server1", test],

@@ -1,7 +1,7 @@
 /** A leader's answer to a client that resumes its session, here or at a learner. It may wait at a barrier (barriers.ts). */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
-import { MOVE_XID } from "../../pipeline/moves.ts";
+import { logsMoves, MOVE_XID } from "../../pipeline/moves.ts";
 import { LOCAL_OWNER, Request } from "../../pipeline/request.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import { Code } from "../../protocol/codes.ts";
@@ -20,7 +20,7 @@ export interface Revalidation {
 
 export function revalidate(cx: Context, state: ServerState, broadcast: Broadcast, asked: Revalidation): void {
   const { session, timeout, link, answer } = asked;
-  const needsMove = (): boolean => !state.bugs.electionsDisconnect && state.sessions.isLive(session);
+  const needsMove = (): boolean => logsMoves(state) && state.sessions.isLive(session);
   const isLogged = needsMove();
   if (isLogged) {
     broadcast.prepare.refuse(cx, new Request(undefined, session, MOVE_XID, OpCode.error, cx.now), Code.SESSIONMOVED);

@@ -56,7 +56,7 @@ test("a wrong ACL after a restart is reported, although digests omit ACLs and th
   });
   expect(violation?.invariant).toBe("D6");
   expect(violation?.what).toMatch(
-    /^server1 recovered at 1:\w+, but the acl of \/a is world:anyone:31, not world:anyone:1 \(last changed by 1:2\)$/,
+    /^server1 recovered at 1:\w+, but the acl of \/a is world:anyone:31, not world:anyone:1 \(last changed by 1:3\)$/,
   );
 });
 

@@ -145,17 +145,17 @@ test("D2: an observer without a log may start with the epoch of currentEpoch.tmp
 });
 
 /** A learner gets a SNAP under steady writes, and is killed after this operation of its disk. */
-function killedAfterSnap(disk: "rename" | "sync", name: string): Scenario {
+function killedAfterSnap(disk: "rename" | "sync", name: string, nth = 3): Scenario {
   const faults = [
     crashAt(60, "server1", { down: 90 }),
     faultAt(150, { kind: "slow", from: "server3", to: "server1", by: 4, lasts: 150 }),
-    crashAt({ host: "server1", disk, name, nth: 3 }, "server1", { down: 5 }),
+    crashAt({ host: "server1", disk, name, nth }, "server1", { down: 5 }),
   ];
   return { ...findScenario("killed-after-a-fuzzy-snap")!.scenario, faults, calmAt: 420 };
 }
 
 test("L4: a learner that restarts on a received snapshot reports no mismatch, unless it forgot that it is fuzzy", () => {
-  const withLog = killedAfterSnap("sync", "/log.");
+  const withLog = killedAfterSnap("sync", "/log.", 4);
   expect(runScenario(killedAfterSnap("rename", "snapshot.")).violation).toBeUndefined();
   expect(runScenario(withLog).violation).toBeUndefined();
   expect(runScenario(withLog, { mutants: new Set(["snap-fuzziness-unrecorded"]) }).violation?.invariant).toBe("L4");
@@ -180,6 +180,8 @@ test("W5 and W7: a throttled setWatches or removeWatches changes no watch", () =
   const { violation, history } = runWithHistory(
     scenario({
       config: { requestThrottleLimit: 1, throttledOpWaitTime: 1, flushDelay: 40 },
+      // A move would wait for the writes that fill the throttle.
+      ensemble: { logsMoves: false },
       clients: [
         clientAt("server3", [watch, ...writes, removal]),
         clientAt("server3", [

@@ -117,5 +117,5 @@ test("the snapshots of an observer without a log leave one mark", () => {
     { ...given, clients: [{ ...given.clients[0], steps }], faults: [given.faults[0]], calmAt: 700 },
     { attach },
   );
-  expect(marks).toEqual(["data/version-2/reached.100000005"]);
+  expect(marks).toEqual(["data/version-2/reached.100000006"]);
 });

@@ -208,6 +208,6 @@ describe("invariants that are waived because a fault destroys data", () => {
   test("the timeline attributes a zxid that is reused after the loss to the right request", () => {
     const text = tell(twoDisksLost, true);
     expect(text.match(/client1 creates \/controller/g)).toHaveLength(1);
-    expect(text).toContain("client2 creates /controller: OK, as 1:4");
+    expect(text).toContain("client2 creates /controller: OK, as 1:5");
   });
 });

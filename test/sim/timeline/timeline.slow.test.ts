@@ -35,10 +35,11 @@ test("a timeline shows the leader, the faults, a write's outcome and a server's 
   const texts = lines.map(({ text }) => text);
   const expected = [
     /^server3 leads epoch 1; server1 and server2 follow$/,
+    /^client1's session 3\.0 is resumed, as 1:2$/,
     /^partition .* for 1600 ms$/,
-    /^client1 creates \/alone at server3; server3 proposes it as 1:2; server3 has it on disk$/,
+    /^client1 creates \/alone at server3; server3 proposes it as 1:3; server3 has it on disk$/,
     /^server3 stops leading: a quorum no longer supports this leader$/,
-    /^server3 follows server2 after TRUNC to 1:1 and \d transactions?$/,
+    /^server3 follows server2 after TRUNC to 1:2 and \d transactions?$/,
     /^server1 loses power \(unsynced writes are lost\) and restarts after 100 ms$/,
     /^server1 restarts with last zxid 2:\d$/,
     /^all faults healed/,
@@ -66,12 +67,12 @@ test("the timeline of a passing run lists the invariants that its faults switche
 
 test("a violation's timeline gives the message, the invariant and the history of the txn that it names", () => {
   const { lines, verdict } = FAILING;
-  expect(verdict[0]).toMatch(/^I6 \(total order\) is violated: server3 applied 2:\d after 1:2, others after 1:1\.$/);
+  expect(verdict[0]).toMatch(/^I6 \(total order\) is violated: server3 applied 2:\d after 1:3, others after 1:2\.$/);
   expect(verdict[1]).toBe("Invariant: All servers apply the same transactions in the same order.");
-  const life = verdict.find((line) => line.startsWith("1:2: "))!;
-  expect(life).toMatch(/^1:2: client1 creates \/alone\. server3 proposed it at 0\.42\d s\. /);
+  const life = verdict.find((line) => line.startsWith("1:3: "))!;
+  expect(life).toMatch(/^1:3: client1 creates \/alone\. server3 proposed it at 0\.42\d s\. /);
   expect(life).toMatch(/It is now durable on server3\.$/);
-  expect(lines.some(({ text, weight }) => weight === "key" && text.includes("proposes it as 1:2"))).toBe(true);
+  expect(lines.some(({ text, weight }) => weight === "key" && text.includes("proposes it as 1:3"))).toBe(true);
 });
 
 test("a timeline has a line for the violation, at its time", () => {

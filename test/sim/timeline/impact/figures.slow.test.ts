@@ -103,9 +103,9 @@ function checkOutages({ given, history, measured: { outages, elections, writes }
     const [{ when, fault }] = stops;
     expect(isInOutage(when.at, when.at + (fault.down ?? fault.lasts) - 1)).toBe(true);
   }
-  for (const { asked, epoch, answered } of history.calls)
+  for (const { epoch, answered } of history.calls)
     if (answered !== Infinity)
-      expect(elections.findLast(({ at }) => at <= asked / 1000)?.epoch ?? 1).toBeGreaterThanOrEqual(epoch);
+      expect(elections.findLast(({ at }) => at <= answered / 1000)?.epoch ?? 1).toBeGreaterThanOrEqual(epoch);
   expect(elections.at(-1)?.epoch ?? 1).toBe(history.calls.at(-1).epoch);
 }
 

@@ -88,7 +88,7 @@ test("failed requests are counted by their error", () => {
 });
 
 test.each([
-  [{}, "followers", { unanswered: 20 }],
+  [{ ensemble: { electionHoldTime: 0 } }, "followers", { unanswered: 20 }],
   [standalone, "server1", { unsent: 20 }],
 ])("a mass expiry is in the impact, and has one line in the abridged timeline: %j", (more, host, failed) => {
   const clients = Array.from({ length: 20 }, () => ({ ...writer, library: true }));
