@@ -19,11 +19,19 @@ export class ClientHold {
     this.#parts = parts;
   }
 
-  /** `role` has served until now. `mayReturn`: the member may soon serve again. */
-  begin(cx: Context, role: Role, mayReturn: boolean): void {
+  /** `role` has served until now. `obstacle` says why the member will not serve again soon, if that is known. */
+  begin(cx: Context, role: Role, obstacle: string | undefined): void {
     const { port, ensemble, passwords, audit } = this.#parts;
     this.#passwords = passwords.state;
-    port.unserve(cx, { epoch: role.epoch, holdTime: mayReturn && role.logsMoves ? ensemble.electionHoldTime : 0 });
+    const why =
+      obstacle ??
+      (role.logsMoves ? undefined : "the leader ran Apache ZooKeeper or an earlier release") ??
+      (ensemble.electionHoldTime > 0 ? undefined : "electionHoldTime is 0");
+    port.unserve(cx, {
+      epoch: role.epoch,
+      holdTime: why === undefined ? ensemble.electionHoldTime : 0,
+      whyClosed: why ?? "the sessions are local, have moved or may have expired, or a request was throttled",
+    });
     if (port.held === undefined) return;
     this.#configVersion = configVersionIn(port.held.state.tree);
     audit.withhold();
