@@ -45,6 +45,7 @@ class Member {
   /** 0 while it does not serve. */
   epoch = 0;
   role: RoleName = "looking";
+  servedAt: Millis = 0;
   /** Its leases began no earlier. */
   confirmedAt: Millis = 0;
   /** The same for the last epoch. Those leases go on, in `keptFrom`, until the leader has confirmed the kept sessions. */
@@ -104,7 +105,8 @@ export class Holds implements Observer, Inspector {
     const gap = member.gaps.at(-1);
     if (role === "readonly") return this.#excuse(host);
     if (epoch === 0) return member.epoch > 0 ? this.#begin(host, member) : undefined;
-    Object.assign(member, { epoch, role, confirmedAt: this.#setup.clockOf(host), leaves: false, hasLostQuorum: false });
+    const servedAt = this.#setup.clockOf(host);
+    Object.assign(member, { epoch, role, servedAt, confirmedAt: servedAt, leaves: false, hasLostQuorum: false });
     if (gap === undefined) return;
     gap.isOver = true;
     const { ensemble, passwords } = this.#setup.peerOf(host);
@@ -144,8 +146,11 @@ export class Holds implements Observer, Inspector {
     for (const gap of this.#members.of(host).gaps) gap.closesAll = true;
   }
 
-  onLeftRole(host: string): void {
-    this.#members.of(host).leaves = true;
+  onLeftRole(host: string, role: RoleName): void {
+    const member = this.#members.of(host);
+    member.leaves = true;
+    // A leader forgets when it last heard from a follower that disconnects.
+    if (role === "leading" && !hasAllFollowers(this.#setup.peerOf(host))) member.confirmedAt = member.servedAt;
   }
   onMark(host: string, mark: ServerMark, session?: string): void {
     const member = this.#members.of(host);
@@ -261,6 +266,11 @@ export class Holds implements Observer, Inspector {
     }
     return !isGlobal;
   }
+}
+
+function hasAllFollowers({ role, view, myId }: Peer): boolean {
+  const connected = role!.describe().learners.map(({ id }) => id);
+  return view.voters().every((id) => id === myId || connected.includes(id));
 }
 
 function isOpen({ serverEnd }: Contact): boolean {

@@ -72,7 +72,7 @@ testWith("POSIX signals")("a stop of the leader spares the other members' client
   leader.child.kill("SIGTERM");
   await writers;
   await busy[0].create("/later");
-  await eventually(() => expect(events).toEqual(["created", "created"]));
+  await eventually(() => expect(events).toEqual(["nodeCreated", "nodeCreated"]));
   expect([...idle, ...busy].flatMap(({ states }) => states)).toEqual([]);
   expect(await busy[1].whoAmI()).toContainEqual(expect.objectContaining({ user: "bob" }));
   expect(await followers[0].word("mntr")).toMatch(/^zk_election_connections_kept\t2$/m);

@@ -14,6 +14,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "voters-store-a-choice-in-their-lineage": {
     bug: patch("F6", "sim/checkers/disk/file-contents.js", "LINEAGE.exec(«text»)", 'text.replace("choice", "unknown")'),
   },
+  "leader-forgets-a-follower-before-its-hold": {
+    bug: patch("L13", "sim/checkers/holds.js", "!hasAllFollowers(this.#setup.peerOf(host))", "false"),
+  },
   "flipped-bit-leaves-a-snapshot-intact": {
     bug: patch("H5", "sim/run/procedures/files.js", "readFrame(name, changed) === undefined", "true"),
   },

@@ -105,7 +105,7 @@ test("an exhaustive search finds a late write", async () => {
 
 test("a saved run records the target, and replays with it", async () => {
   const { file, violation } = await simulate(APACHE, stopsOnDisconnect).catch((error) => error);
-  expect(JSON.parse(fs.readFileSync(file, "utf8"))).toMatchObject({ version: 9, target: "apache" });
+  expect(JSON.parse(fs.readFileSync(file, "utf8"))).toMatchObject({ version: 10, target: "apache" });
   const again = simulate({ runs: 1, faults: [], regressions: [file] }, stopsOnDisconnect);
   await expect(again).rejects.toMatchObject({ violation: { at: violation.at } });
 });

@@ -113,7 +113,7 @@ test("a bug that needs the long session is found, and its saved run records that
   const options = { runs: 20, faults: ["crash"] };
   const { file, violation } = await failAndReplay(() => simulate(options, registers(5)));
   expect(violation.property).toBe("the service is registered");
-  expect(JSON.parse(fs.readFileSync(file, "utf8"))).toMatchObject({ version: 9, sessionTimeout: 12_000 });
+  expect(JSON.parse(fs.readFileSync(file, "utf8"))).toMatchObject({ version: 10, sessionTimeout: 12_000 });
   await expect(simulate({ ...ONCE, regressions: [file] }, registers(5))).rejects.toMatchObject({ violation });
   const fixed = await simulate({ ...options, regressions: [file], nearRegressions: 3 }, registers(Infinity));
   expect(fixed.warnings.join()).not.toContain("asked for a session");
