@@ -18,7 +18,7 @@ const regression = (file, options) => simulate({ ...OPTIONS, ...ONCE, regression
 test("a saved late write still fails when the program starts later, and passes with the fix", async () => {
   const { file } = await savedFailureOf(simulate(OPTIONS, program()));
   const saved = JSON.parse(fs.readFileSync(file, "utf8"));
-  expect(saved.version).toBe(9);
+  expect(saved.version).toBe(10);
   expect(saved.faults.map(({ when }) => when)).toContainEqual(expect.objectContaining({ after: 1100 }));
   for (const startsAfter of [0, 900, 1500, 4000])
     await expect(regression(file, { startsAfter })).rejects.toThrow(/^two jobs/);
