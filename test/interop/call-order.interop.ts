@@ -19,7 +19,9 @@ const inBursts = (count, call) =>
   });
 
 test.each(["vivarium", ...fullOnly("apache")])("writes with retry keep their order on %s's servers", async (kind) => {
-  const ensemble = await Ensemble.start({ kinds: [kind, kind, kind], config: QUICK });
+  // Every election must end the connection, so that the client retries.
+  const config = { ...QUICK, electionHoldTime: 0 };
+  const ensemble = await Ensemble.start({ kinds: [kind, kind, kind], config });
   onTestFinished(() => ensemble.close());
   const zk = await connect(ensemble.connectString, { retry: true, sessionTimeout: 60_000 });
   onTestFinished(() => zk.close());

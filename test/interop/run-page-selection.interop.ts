@@ -94,7 +94,7 @@ test("an incident's clients can be listed and searched for, and a link opens on 
 
 test("every row of a long list can be reached", async () => {
   await open("I.html", { tab: "timeline" });
-  await eventually(() => page.locator("ol li").count()).toBe(428);
+  await eventually(() => page.locator("ol li").count()).toBe(463);
   await tab("events");
   await eventually(() => page.locator("ol li").count()).toBe(500);
   await page.getByRole("button", { name: "later rows" }).click();

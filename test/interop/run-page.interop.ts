@@ -30,14 +30,14 @@ vivarium("replay power-loss-at-current-epoch-write --mutant epoch-before-log --h
 
 test("the HTML page of a ZOOKEEPER-4643 run opens at the violation, with causes and server differences", async () => {
   await open("4643.html");
-  await text("h1").toMatch(/D2 .*server1 writes currentEpoch 2 .*1:4, not all durable/);
-  await text("footer li").toMatch(/killed.*OK \(1:4\).*DIFF.*1:4: not durable.*writes currentEpoch 2/);
+  await text("h1").toMatch(/D2 .*server1 writes currentEpoch 2 .*1:5, not all durable/);
+  await text("footer li").toMatch(/killed.*OK \(1:5\).*DIFF.*1:5: not durable.*writes currentEpoch 2/);
   await text(".differs").toContain("as-well not durable durable durable");
   expect(await page.getByLabel("Heartbeats").isChecked()).toBe(false);
   await tab("timeline");
   await page.getByText("server1 restarts with last zxid").click();
   await tab("tree");
-  await text(".differs").toContain("/kept – v0 at 1:2 –");
+  await text(".differs").toContain("/kept – v0 at 1:3 –");
   await page.getByPlaceholder("Filter rows").fill("too");
   await text("tbody th").toBe("/kept/too");
   await page.getByPlaceholder("Filter rows").clear();

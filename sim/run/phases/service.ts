@@ -89,12 +89,20 @@ export function pauseLearner(run: Run): void {
   const missed = sendRequests(run, asking, within);
   if (missed !== undefined)
     run.report("L1", finding`${{ host: missed }} is blocked by ${{ host: late }}, which the quorum does not need`);
-  run.expect(
-    "L1",
-    finding`${{ host: late }} does not rejoin`,
-    serviceLimitOf(run.scenario, recoveryLimit),
-    () => run.ensemble.united() && run.isServed(),
-  );
+  const rejoin = (): void =>
+    void run.expect(
+      "L1",
+      finding`${{ host: late }} does not rejoin`,
+      serviceLimitOf(run.scenario, recoveryLimit),
+      () => run.ensemble.united() && run.isServed(),
+    );
+  const sides = run.clients.flatMap((_, i) => world.network.between(`client${i + 1}`, late));
+  rejoin();
+  // The learner closes the connections that it has held when it rejoins, and its clients learn of that later.
+  const isClosing = (): boolean => sides.some(({ open, peer }) => open && (peer?.asked ?? "closed") === "closed");
+  if (run.isOver || !isClosing()) return;
+  run.runUntil(within, () => !isClosing());
+  rejoin();
 }
 
 /** These clients send requests. Returns one that got no reply in time although the leader did not change. */

@@ -17,6 +17,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "leader-forgets-a-follower-before-its-hold": {
     bug: patch("L13", "sim/checkers/holds.js", "!hasAllFollowers(this.#setup.peerOf(host))", "false"),
   },
+  "paused-learner-closes-held-connections-late": {
+    bug: patch("L9", "sim/run/phases/service.js", "run.isOver || !isClosing()", "true"),
+  },
   "flipped-bit-leaves-a-snapshot-intact": {
     bug: patch("H5", "sim/run/procedures/files.js", "readFrame(name, changed) === undefined", "true"),
   },
