@@ -39,6 +39,8 @@ export const TOPICS = {
   epochs: { page: "docs/runbooks/resources.md", section: "Epochs" },
   slowRequests: { page: "docs/runbooks/slow-requests.md" },
   waitingWriters: { page: "docs/runbooks/overload.md", section: "Writers wait" },
+  droppedLearners: { page: "docs/runbooks/overload.md", section: "A member is dropped" },
+  repeatedElections: { page: "docs/runbooks/overload.md", section: "Elections repeat" },
   keptFiles: { page: "docs/runbooks/kept-files.md" },
   browseCopy: { page: "docs/runbooks/kept-files.md", section: "Browse the copy" },
   kindsOfKeptFiles: { page: "docs/runbooks/kept-files.md", section: "Kinds of kept files" },

@@ -18,9 +18,15 @@ const root = issue("root", undefined, { isCa: true });
 
 async function ensemble() {
   const sites = await threeSites([
-    ...["syncLimit=90", "initLimit=90", `maxSessionTimeout=${SESSION}`, "electionHoldTime=90000"],
-    ...["ssl.keyStore.location=./server.pem", "ssl.clientAuth=none", "secureClientPortAddress=127.0.0.1"],
-    ...[SASL_PROVIDER, "java.security.auth.login.config=./jaas.conf"],
+    "syncLimit=90",
+    "initLimit=90",
+    `maxSessionTimeout=${SESSION}`,
+    "electionHoldTime=90000",
+    "ssl.keyStore.location=./server.pem",
+    "ssl.clientAuth=none",
+    "secureClientPortAddress=127.0.0.1",
+    SASL_PROVIDER,
+    "java.security.auth.login.config=./jaas.conf",
   ]);
   for (const site of sites) {
     site.securePort = await freePort();

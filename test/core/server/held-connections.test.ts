@@ -17,7 +17,7 @@ function start({ config, ...options } = {}) {
     boot: (own, seed) => new Peer(own, seed),
     ...options,
   });
-  const derived = new DerivedState(ensemble.world, (_, what) => expect.unreachable(String(what)));
+  const derived = new DerivedState(ensemble.world, (_, what) => expect.unreachable(JSON.stringify(what)));
   ensemble.world.inspectWith((host, event) => (derived.afterEvent(host, event), derived.auditAll()));
   const probe = new ProbeHost(ensemble.world);
   ensemble.start();
@@ -32,12 +32,12 @@ function start({ config, ...options } = {}) {
     audit,
     block,
     at: (server) => probe.connect(server).handshake(),
-    counts(server) {
+    counts: (server) => {
       const { counters } = ensemble.host(server).actor.monitor.status().state.stats;
       return ["kept", "closed"].map((name) => counters.get(`election_connections_${name}`) ?? 0);
     },
     /** The leader is killed after what was sent has gone as far as it can. */
-    failOver() {
+    failOver: () => {
       probe.wait(20);
       ensemble.crash(leader);
       ensemble.heal();
