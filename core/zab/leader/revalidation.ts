@@ -33,7 +33,8 @@ export function revalidate(cx: Context, state: ServerState, broadcast: Broadcast
   const wait = (then: (later: Context) => void): void =>
     broadcast.barriers.add(cx, { kind: "revalidation", link, session, isLogged, answer: then });
   if (revalidationWaits(state, session)) {
-    // The session may be valid by then, if it was local to another server.
+    // The session may be valid by then, if it was local to another server. Its answer may then follow a later one, which
+    // costs the client of an Apache follower's observer a reconnection.
     return wait((later) => (needsMove() ? revalidate(later, state, broadcast, asked) : answer(later, reopen(later))));
   }
   // Decided now, because a close that is proposed during the wait may never be committed.

@@ -31,7 +31,7 @@ function start({ config, ...options } = {}) {
     leader,
     audit,
     block,
-    at: (server) => probe.connect(server).handshake(),
+    at: (server, request) => probe.connect(server).handshake(request),
     counts: (server) => {
       const { counters } = ensemble.host(server).actor.monitor.status().state.stats;
       return ["kept", "closed"].map((name) => counters.get(`election_connections_${name}`) ?? 0);
@@ -272,4 +272,39 @@ test("with electionHoldTime=0 a member closes its connections at once, and a lea
   second.expectClosed("the end of the role", 5);
   probe.wait(300);
   expect(counts("server2")).toEqual([0, 1]);
+});
+
+test("a session that was resumed with a longer timeout is held for less than its first one", () => {
+  const { ensemble, probe, at, leader } = start({ servers: 5 });
+  const client = probe.connect("server1").resume(at("server2", { timeOut: 200 }));
+  expect(client.session.timeOut).toBeGreaterThan(1000);
+  const others = ["server2", "server3", "server4"];
+  ensemble.partition([[leader, "server1"], others]);
+  for (const from of others) ensemble.strike({ kind: "cut", from, to: leader, how: "half" });
+  ensemble.crash(leader);
+  // The next leader gives the session the timeout with which it was created.
+  const isLive = () => ensemble.host("server2").actor.database.sessions.get(client.session.sessionId) !== undefined;
+  probe.wait(1500, () => client.state === "closed" || !isLive());
+  expect([client.state, isLive()]).toEqual(["closed", true]);
+});
+
+test("the old lease of a kept connection does not close a new one whose local session is upgraded", () => {
+  const { ensemble, probe, at, block, leader } = start({
+    servers: 5,
+    ensemble: { localSessionsEnabled: true, localSessionsUpgradingEnabled: true },
+  });
+  const serves = () => ensemble.serving().includes("server1");
+  const kept = at("server1");
+  kept.call({ op: "create", path: "/kept", mode: "ephemeral" });
+  block(leader, "server1");
+  ensemble.crash(leader);
+  probe.wait(2000, () => !serves());
+  ensemble.strike({ kind: "slow", from: "server1", to: ensemble.leader(), by: 10, lasts: 1000 });
+  probe.wait(500, serves);
+  const client = at("server1", { timeOut: 600 });
+  client.send({ op: "create", path: "/new", mode: "ephemeral" });
+  client.send({ op: "exists", path: "/new" });
+  client.expectReply("create");
+  client.expectReply("exists");
+  expect([kept.state, client.state]).toEqual(["open", "open"]);
 });
