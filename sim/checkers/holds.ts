@@ -215,9 +215,12 @@ export class Holds implements Observer, Inspector {
     if (contact.packets > packets && (isClosed || !gap.isOver))
       report("S2", finding`${{ server: host.name }} sent on ${subject()} without serving it, ${after()}`);
     if (!isOpen(contact)) {
-      if (isClosed && !this.#mayClose(host.name, gap, contact))
+      // One event may end a hold and the next role too, and does not show which of them has closed the connection.
+      const gaps = this.#members.of(host.name).gaps.filter(({ open }) => open.has(contact));
+      if (isClosed && !gaps.some((one) => this.#mayClose(host.name, one, contact)))
         report("L13", finding`${{ server: host.name }} closed ${subject()} without need, ${after()}`);
-      return void gap.open.delete(contact);
+      for (const { open } of gaps) open.delete(contact);
+      return;
     }
     // It may take a while to send the last replies before it closes.
     if (contact.closesSession || isGivenUp(gap, contact)) return void gap.open.delete(contact);
@@ -231,8 +234,11 @@ export class Holds implements Observer, Inspector {
 
   /** Half of what is left of a lease that began at `confirmedAt`, and at most the setting. */
   #endOfHold(host: string, { since }: Gap, contact: Contact, confirmedAt: Millis): Millis {
-    const { config, ensemble } = this.#setup.peerOf(host);
-    const lease = Math.max(Math.floor((2 * grantedTo(contact, config)) / 3), config.tickTime);
+    const { config, ensemble, database } = this.#setup.peerOf(host);
+    // The next leader gives a session the timeout with which it was created.
+    const created = database?.sessions.get(contact.session as SessionId)?.timeout;
+    const timeout = Math.min(grantedTo(contact, config), created ?? Infinity);
+    const lease = Math.max(Math.floor((2 * timeout) / 3), config.tickTime);
     return since + Math.max(0, Math.min(Math.floor((confirmedAt + lease - since) / 2), ensemble.electionHoldTime));
   }
 
