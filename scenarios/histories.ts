@@ -70,7 +70,7 @@ export const HISTORIES: readonly NamedScenario[] = [
       ],
       faults: [crashAt({ host: "server1", fact: "logged", nth: 11 }, "server3", { down: 1000 })],
     }),
-    shows: ["epoch changed", "submitted again"],
+    shows: ["epoch changed", "connections kept"],
     historic: "ZOOKEEPER-4541",
     mutant: "log-outlives-role",
   },

@@ -47,6 +47,7 @@ export const READS: readonly NamedScenario[] = [
       ensemble: { localSessionsEnabled: true },
       clients: [
         {
+          reconnectDelayMax: 2,
           steps: [
             { at: 880, op: "create", path: "/seen" },
             { at: 950, op: "abandon" },

@@ -20,7 +20,7 @@ const textsOf = (recording) => causesOf(recording).map(({ text }) => text);
 
 test.each([
   ["newleader-ack-precedes-proposal-acks", /^server1 sends server3 ACK 2:1$/],
-  ["log-writes-pending-at-election", /^server1 sends server\d LOOKING votes in round 2/],
+  ["log-writes-pending-at-election", /^server2 sends server\d LOOKING votes in round 2/],
   ["connection-lost-during-snap", /^server2 completes the rename of \S+snapshot/],
   ["failed-multi-replayed", /^server1 reports "/],
   ["answers-in-order", /^client1 receives from server1 getData/],

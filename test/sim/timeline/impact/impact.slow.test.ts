@@ -88,7 +88,8 @@ test("failed requests are counted by their error", () => {
 });
 
 test.each([
-  [{ ensemble: { electionHoldTime: 0 } }, "followers", { unanswered: 20 }],
+  // Without a quorum, the followers' clients cannot resume their sessions at the leader.
+  [{}, "followers", { unanswered: 7, unsent: 13 }],
   [standalone, "server1", { unsent: 20 }],
 ])("a mass expiry is in the impact, and has one line in the abridged timeline: %j", (more, host, failed) => {
   const clients = Array.from({ length: 20 }, () => ({ ...writer, library: true }));
