@@ -1,7 +1,6 @@
 /** Scenarios about the clients of a leader that does not know of its successor yet. */
 import { faultAt, partitionAt } from "../sim/faults/records.ts";
-import type { ScheduledFault } from "../sim/faults/table.ts";
-import type { ClientPlan } from "../sim/scenario/scenario.ts";
+import type { ClientPlan, Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
@@ -9,11 +8,11 @@ import type { NamedScenario } from "./named-scenario.ts";
 const QUORUM = ["server1", "server2"];
 
 /** Only the followers see their connections close, so server3 leads until syncLimit has passed. */
-const DEPOSED: readonly ScheduledFault[] = [
+const DEPOSED: Scenario["faults"] = [
   partitionAt(600, QUORUM, ["server3"], { lasts: 1200 }),
   ...QUORUM.map((from) => faultAt(600, { kind: "cut", from, to: "server3", how: "half" })),
-  // The followers' clients stay with them.
-  faultAt(600, { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 250 }),
+  // The followers' clients stay with them, also if they connect again.
+  { ...faultAt(600, { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 250 }), optional: true },
 ];
 
 /** It moves before any reply has shown it a zxid of the new epoch, for which server3 would turn it away. */

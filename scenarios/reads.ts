@@ -15,7 +15,6 @@ function onlyAt(server: string, at: number): ScheduledFault[] {
 const OLD_LEADER_COMES_BACK: readonly ScheduledFault[] = [
   partitionAt(400, ["server1", "server2"], ["server3"], { lasts: 1200 }),
   faultAt(450, { kind: "pause", host: "server3", lasts: 510 }),
-  faultAt(450, { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 490 }),
 ];
 
 const CONFIG_CHANGED = { type: "NodeDataChanged", path: "/config" } as const;
@@ -57,7 +56,7 @@ export const READS: readonly NamedScenario[] = [
       ],
       faults: [
         faultAt(0, { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 940 }),
-        ...OLD_LEADER_COMES_BACK.slice(0, 2),
+        ...OLD_LEADER_COMES_BACK,
         faultAt(949, { kind: "refuse", host: "server1", port: "client", how: "refused", lasts: 60 }),
         faultAt(949, { kind: "refuse", host: "server2", port: "client", how: "refused", lasts: 60 }),
       ].map((one) => ({ ...one, optional: one.fault.kind === "refuse" })),
@@ -79,7 +78,14 @@ export const READS: readonly NamedScenario[] = [
           { at: 951, op: "exists", path: "/seen" },
         ]),
       ],
-      faults: OLD_LEADER_COMES_BACK,
+      faults: [
+        ...OLD_LEADER_COMES_BACK,
+        // Only a client whose connection is closed at the election may try server3 too early.
+        {
+          ...faultAt(450, { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 490 }),
+          optional: true,
+        },
+      ],
     }),
     shows: ["client of a newer state refused"],
     told: ["client2 exists /seen: OK"],
