@@ -36,7 +36,7 @@ function lookup(_name, _options, callback): void {
 }
 
 /** The members have the same TLS port, each on its own address. */
-async function start(kind: ServerKind) {
+async function start(kind: ServerKind, settings = {}) {
   const directory = temporaryDirectory("failover");
   const [keyStore, trustStore] = [join(directory, "server.pem"), join(directory, "ca.pem")];
   writeFileSync(keyStore, keyStoreOf([issue(NAME, ca)]));
@@ -48,6 +48,7 @@ async function start(kind: ServerKind) {
     serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
     "ssl.keyStore.location": keyStore,
     "ssl.trustStore.location": trustStore,
+    ...settings,
   };
   const ensemble = await Ensemble.prepare({ kinds: [kind, kind, kind], proxied: false, config });
   const clients = [];
@@ -94,7 +95,8 @@ testWith(
 testWith(hasAddresses).each(sample<ServerKind>(["vivarium", "apache"]))(
   "%s: a session outlives its certificate and its leader",
   async (kind) => {
-    const { open, leader } = await start(kind);
+    // The client must lose its connection, whichever member it has chosen.
+    const { open, leader } = await start(kind, { electionHoldTime: 0 });
     const expiresAt = Date.now() + sized(5000, 15_000);
     let current = credentials("old", expiresAt);
     let attempts = 0;

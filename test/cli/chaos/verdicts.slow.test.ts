@@ -17,7 +17,8 @@ const flags = (text: string) => [...text.split(" "), ...ONCE, ...CLIENT];
 const STALL = `
   const { servers, leader } = await api("/state");
   process.kill(servers.find(({ name }) => name === leader).pid, "SIGSTOP");
-  await zk.create("/a").catch(() => console.log("the write failed"));
+  await zk.create("/a").catch(() => {});
+  console.log("the write has ended");
   await sleep(1000);
   process.exit(1);`;
 
@@ -30,7 +31,7 @@ test.concurrent("chaos: a run that fails after an election without a fault is re
     script,
   );
   const [, directory] = /Warning: .*was repeated.*attempt is in (\S+)\./.exec(await run.ends(0))!;
-  expect(run.read(directory, "client1.log")).toContain("the write failed");
+  expect(run.read(directory, "client1.log")).toContain("the write has ended");
   const [{ incidents }] = JSON.parse(run.read("out", "report.json")).accounts;
   expect(incidents).toContainEqual(expect.objectContaining({ kind: "election", cause: null }));
 });

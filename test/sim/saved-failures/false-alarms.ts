@@ -21,12 +21,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("L9", "sim/run/phases/service.js", "run.isOver || !isClosing()", "true"),
   },
   "one-event-ends-a-hold-and-the-next-role": {
-    bug: patch(
-      "L13",
-      "sim/checkers/holds.js",
-      "gaps.filter(({ open }) => open.has(contact))",
-      "gaps.filter((one) => one === gap)",
-    ),
+    bug: patch("L13", "sim/checkers/holds.js", "filter(({ open }) => «open.has(contact)»)", "open === gap.open"),
   },
   "flipped-bit-leaves-a-snapshot-intact": {
     bug: patch("H5", "sim/run/procedures/files.js", "readFrame(name, changed) === undefined", "true"),
