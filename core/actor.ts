@@ -259,6 +259,7 @@ export type ServerMark =
   | "connectionsKept"
   | "keptSessionsReported"
   | "submittedAgain"
+  | "reconfigHeld"
   | "passwordsOutdated"
   | "publicPasswords";
 

@@ -52,6 +52,7 @@ export class Election implements ElectionParts {
         if (this.#phase.kind === "abstaining") this.#phase.abstention.checkVoters(cx);
         else if (this.looking) this.#algorithm.checkQuorum(cx);
       },
+      notificationFor: (id) => this.#notificationFor(id),
     });
     this.messenger = new Messenger(host, this.links);
     this.#algorithm = new FastLeaderElection(this, prng);
@@ -160,13 +161,15 @@ export class Election implements ElectionParts {
   #onFrame(cx: Context, from: number, bytes: Uint8Array, start: number, end: number): void {
     const sent = this.messenger.read(cx, from, bytes, start, end);
     if (sent === undefined) return;
+    const isBelieved = !this.links.admission.isOn || this.host.view.has(from);
     // The configuration is handled first: a server with an old one would wait for voters that are gone.
     if (this.looking || (this.bugs.gossipAdoptedWhileServing && this.#phase.kind !== "abstaining")) {
       const config = this.messenger.newerConfig(cx, from, sent);
-      if (config !== undefined && this.host.onNewerConfig(cx, config, sent) && this.looking)
+      if (!isBelieved && config?.has(this.host.myId) === true) this.links.admission.record.onUnknownConfig(cx, from);
+      if (isBelieved && config !== undefined && this.host.onNewerConfig(cx, config, sent) && this.looking)
         return this.lookForLeader(cx);
     }
-    const screened = this.host.screen?.(cx, from, sent);
+    const screened = isBelieved ? this.host.screen?.(cx, from, sent) : undefined;
     if (screened === "ignored" && sent.state !== PeerState.looking) return;
     const n = screened === "no-history" ? { ...sent, zxid: ZXID_NONE } : sent;
     const phase = this.#phase;
@@ -194,11 +197,17 @@ export class Election implements ElectionParts {
     if (round > this.vote.round || (sharesPort && leader === NO_VOTE.leader)) this.host.onLeaderLooks?.(cx, sharesPort);
   }
 
-  /** A voter gets the round of the settled vote, and a non-voter the logical clock, as in Java. */
   #answer(cx: Context, id: number): void {
     invariant(this.#phase.kind === "settled", "only a server with a role names its leader");
+    this.links.send(cx, id, this.#notificationFor(id)!);
+  }
+
+  /** A voter gets the round of the settled vote, and a non-voter the logical clock, as in Java. */
+  #notificationFor(id: number): Uint8Array | undefined {
+    if (this.looking) return this.messenger.encode(PeerState.looking, this.#algorithm.proposal, this.#algorithm.round);
+    if (this.#phase.kind !== "settled") return undefined;
     const { round } = this.host.view.isVoter(id) ? this.vote : this.#algorithm;
-    this.messenger.send(cx, id, this.#phase.state, this.vote, round);
+    return this.messenger.encode(this.#phase.state, this.vote, round);
   }
 
   verify(audit: Audit): void {

@@ -4,6 +4,7 @@
  */
 import type { Address, ConnId, Millis } from "../actor.ts";
 import { FrameBuffer } from "../jute/frames.ts";
+import type { Verdict } from "../protocol/admission-messages.ts";
 import { ELECTION_FRAME_MAX } from "../protocol/election-messages.ts";
 
 /** For the greeting on an accepted connection. Java waits `tickTime * syncLimit`, and blocks its listener meanwhile. */
@@ -21,13 +22,25 @@ export class Link {
   readonly conn: ConnId;
   readonly since: Millis;
   readonly frames: FrameBuffer = new FrameBuffer(ELECTION_FRAME_MAX);
-  /** `closing`: this side has closed it, and its last event is still to come. */
-  state: "dialing" | "greeting" | "open" | "closing";
+  /**
+   * - `confirming`: it is paused until the member that it claims to be has confirmed the call;
+   * - `answered`: it was sent a verdict, and stays open for a while, so that the other end can read that;
+   * - `closing`: this side has closed it, and its last event is still to come.
+   */
+  state: "dialing" | "greeting" | "confirming" | "answered" | "open" | "closing";
   /** Undefined until an accepted connection has sent its greeting. */
   peer: RemotePeer | undefined;
   /** The caller's address, if this server has accepted the connection. */
   from: Address | undefined;
-  /** The timeout of dialing or greeting. */
+  /** The address that this server has dialled. */
+  to: Address | undefined;
+  /** The other end is at its member's listed address: this server has dialled that, or has had the call confirmed. */
+  isConfirmed = false;
+  /** Precedes the first notification. */
+  verdict: Verdict | undefined;
+  /** This server has sent a key, and has got no frame yet. A server that checks keys begins with a verdict. */
+  awaitsVerdict = false;
+  /** The timeout of dialing or greeting, or the end of an answered connection. */
   until: Millis;
   /** While dialing: the addresses to try if this one fails. */
   fallbacks: readonly Address[] = [];

@@ -4,16 +4,21 @@
  *
  * Java dials and greets again only with its next notification, and keeps a silent link. Here a looking server does both
  * on timers (link.ts), so it finds a restarted voter sooner. At an election's timeout it replaces a silent link.
+ *
+ * A link to a member opens only if admission.ts has confirmed the other end. Any other server may ask who leads.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../actor.ts";
 import type { Invalid } from "../base/invalid.ts";
 import type { Prng } from "../base/prng.ts";
 import { ELECTION_UNKNOWN_MAX } from "../limits.ts";
 import { QUEUED_HIGH_WATER } from "../outbox.ts";
+import type { Denial, Verdict } from "../protocol/admission-messages.ts";
+import { ASKER, asKey, encodeVerdict, readVerdict } from "../protocol/admission-messages.ts";
 import { readGreeting, writeGreeting, writeWithReport } from "../protocol/election-messages.ts";
 import type { Greeting } from "../protocol/election-messages.ts";
 import { Writer } from "../jute/writer.ts";
 import { addressesOf, usableAddresses } from "./addresses.ts";
+import { Admission } from "./admission.ts";
 import type { ElectionHost } from "./host.ts";
 import {
   CALLBACK_WAIT,
@@ -30,15 +35,20 @@ import type { Audit } from "../verify.ts";
 import { isTlsRecord, USES_TLS } from "../quorum/contacts.ts";
 import type { RefusalKind } from "../quorum/contacts.ts";
 
+const WITHOUT_PEER: readonly Link["state"][] = ["greeting", "confirming", "answered"];
+
 interface LinksListener {
   /** `bytes` are valid during the call only. `id` is negative for an observer without an id. */
   onFrame(cx: Context, id: number, bytes: Uint8Array, start: number, end: number): void;
   /** A link came up or broke, or an attempt failed. */
   onReachabilityChanged(cx: Context): void;
+  /** This server's present notification for `id`. Undefined if it answers none now. */
+  notificationFor(id: number): Uint8Array | undefined;
 }
 
 /** The event handlers that return a boolean return false for a connection of another owner. */
 export class Links {
+  readonly admission: Admission;
   readonly #host: ElectionHost;
   readonly #listener: LinksListener;
   readonly #prng: Prng;
@@ -49,12 +59,11 @@ export class Links {
   /** Broken links are dialed again. */
   #reconnects = false;
   #lastAnonymous = 0;
-  /** For the greeting. Kept after this server is removed from the configuration. */
-  #ownAddress: Address = "0.0.0.0:0" as Address;
   #deadline: Millis = Infinity;
 
   constructor(host: ElectionHost, prng: Prng, listener: LinksListener) {
     this.#host = host;
+    this.admission = new Admission(host);
     this.#listener = listener;
     this.#prng = prng;
   }
@@ -92,6 +101,7 @@ export class Links {
     if (peer === undefined) return;
     peer.last = message;
     peer.waiting = true;
+    this.#dropUnconfirmed(cx, peer);
     if (peer.link !== undefined) return this.#flush(cx, peer, peer.link);
     peer.wanted = true;
     this.#dialIfDue(cx, peer);
@@ -137,7 +147,7 @@ export class Links {
 
   /** Called for every configuration, because a server may first have to dial after it is removed. */
   #updateOwnAddress(): void {
-    this.#ownAddress = this.#host.view.electionAddressOf(this.#host.myId) ?? this.#ownAddress;
+    this.admission.ownAddress = this.#host.view.electionAddressOf(this.#host.myId) ?? this.admission.ownAddress;
   }
 
   /** Links to servers that no configuration names any more are closed. */
@@ -157,34 +167,37 @@ export class Links {
     link.from = from;
     this.#conns.set(conn, link);
     if (!this.#running) return this.#drop(cx, link);
-    const ungreeted = [...this.#conns.values()].filter(({ state }) => state === "greeting");
-    if (ungreeted.length > ELECTION_UNKNOWN_MAX)
-      this.#refuse(cx, ungreeted[0]!, "too many connections without a handshake");
+    const unknown = [...this.#conns.values()].filter(({ state }) => WITHOUT_PEER.includes(state));
+    if (unknown.length > ELECTION_UNKNOWN_MAX)
+      this.#refuse(cx, unknown[0]!, "too many connections without a handshake");
     this.#updateDeadline();
   }
 
   onConnected(cx: Context, conn: ConnId): boolean {
     const link = this.#conns.get(conn);
-    if (link === undefined) return false;
+    if (link === undefined) return this.admission.questions.onConnected(cx, conn);
     if (link.state !== "dialing") return true;
     const peer = link.peer!;
     peer.attempt = undefined;
     peer.down = false;
+    // A smaller id never dials the address in a greeting, so the key takes its place.
+    const key = peer.id < this.#host.myId ? this.admission.keyFor(cx, link.to) : undefined;
     // In one piece, and at once: Java reads it with one call, in the thread that accepts.
-    writeGreeting(this.#writer.clear(), this.#host.myId, this.#ownAddress);
+    writeGreeting(this.#writer.clear(), this.#host.myId, key ?? this.admission.ownAddress);
     cx.send(conn, this.#writer.bytes, 0, this.#writer.length);
     if (peer.id > this.#host.myId) {
       // The greeting asks the larger id to connect back.
       this.#drop(cx, link);
       peer.retryAt = cx.now + CALLBACK_WAIT;
-    } else this.#open(cx, link, peer);
+    } else if (key === undefined) this.#open(cx, link, peer);
+    else this.#openDialled(cx, link, peer);
     this.#updateDeadline();
     return true;
   }
 
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): boolean {
     const link = this.#conns.get(conn);
-    if (link === undefined) return false;
+    if (link === undefined) return this.admission.questions.onReceived(cx, conn, bytes);
     if (link.state === "greeting") this.#onGreetingBytes(cx, link, bytes);
     else if (link.state === "open") this.#onFrameBytes(cx, link, bytes);
     this.#updateDeadline();
@@ -200,7 +213,7 @@ export class Links {
 
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): boolean {
     const link = this.#conns.get(conn);
-    if (link === undefined) return false;
+    if (link === undefined) return this.admission.questions.onClosed(cx, conn);
     this.#conns.delete(conn);
     if (link.state === "dialing") this.#onAttemptFailed(cx, link, cause);
     else if (link.state === "open") this.#onBroken(cx, link, cause);
@@ -209,17 +222,19 @@ export class Links {
   }
 
   deadline(): Millis {
-    return this.#deadline;
+    return Math.min(this.#deadline, this.admission.questions.deadline());
   }
 
   onDeadline(cx: Context): void {
+    this.admission.questions.onDeadline(cx);
     if (cx.now < this.#deadline) return;
     for (const link of this.#conns.values()) {
       if (link.until > cx.now) continue;
       if (link.state === "dialing") {
         this.#drop(cx, link);
         this.#onAttemptFailed(cx, link, "unreachable");
-      } else this.#refuse(cx, link, "the handshake timed out");
+      } else if (link.state === "answered") this.#drop(cx, link);
+      else this.#refuse(cx, link, "the handshake timed out");
     }
     for (const peer of this.#peers.values()) this.#dialIfDue(cx, peer);
     this.#updateDeadline();
@@ -238,6 +253,8 @@ export class Links {
       if (cx.now - attempt.since < CALLBACK_WAIT) return;
       this.#drop(cx, attempt);
       peer.attempt = undefined;
+      // If the listed address drops packets, the caller has to learn why it is refused.
+      if (this.admission.isOn && attempt.fallbacks.length > 0) return this.#dialNext(cx, peer, attempt.fallbacks);
     }
     const addresses = addressesOf(this.#host.view, peer.id, peer.advertised);
     peer.triedAt = cx.now;
@@ -248,6 +265,7 @@ export class Links {
   #dialNext(cx: Context, peer: RemotePeer, addresses: readonly Address[]): void {
     const link = new Link(cx.connect(addresses[0]!), cx.now, this.#host.ensemble.electionConnectTimeout, peer);
     this.#conns.set(link.conn, link);
+    link.to = addresses[0];
     link.fallbacks = addresses.slice(1);
     peer.attempt = link;
   }
@@ -307,12 +325,19 @@ export class Links {
     if (greeting === "malformed") return this.#refuseMalformed(cx, link, "malformed handshake", head);
     if (greeting === "partial") return void (link.head = head);
     link.head = NO_BYTES;
+    const { id } = greeting;
+    const rest = head.subarray(greeting.length);
+    if (!this.admission.isOn || id === "anonymous" || id <= this.#host.myId) this.#accept(cx, link, greeting, rest);
+    else if (id >= ASKER) this.#onQuestion(cx, link, id - ASKER, asKey(greeting.addresses[0]));
+    else this.#confirm(cx, link, { ...greeting, id }, rest);
+  }
+
+  /** `rest` has followed the greeting. */
+  #accept(cx: Context, link: Link, greeting: Greeting, rest: Uint8Array): void {
     const peer = this.#onGreeting(cx, link, greeting);
     if (peer === undefined) return;
     this.#open(cx, link, peer);
-    if (link.state === "open" && greeting.length < head.length) {
-      this.#onFrameBytes(cx, link, head.subarray(greeting.length));
-    }
+    if (link.state === "open" && rest.length > 0) this.#onFrameBytes(cx, link, rest);
   }
 
   /** Returns the peer of this link, or undefined after closing it. */
@@ -340,7 +365,7 @@ export class Links {
   }
 
   #open(cx: Context, link: Link, peer: RemotePeer): void {
-    invariant(link.state === "dialing" || link.state === "greeting", "a link opens once");
+    invariant(link.state !== "open" && link.state !== "closing", "a link opens once");
     if (peer.link !== undefined) this.#drop(cx, peer.link);
     link.state = "open";
     link.until = Infinity;
@@ -352,9 +377,95 @@ export class Links {
       this.#drop(cx, peer.attempt);
       peer.attempt = undefined;
     }
+    if (this.admission.isOn) this.#noteOpened(cx, link, peer);
     cx.facts.log("debug", "an election link is up", { server: peer.id });
     if (peer.last !== undefined) this.#flush(cx, peer, link);
     this.#listener.onReachabilityChanged(cx);
+  }
+
+  // Admission
+
+  #onQuestion(cx: Context, link: Link, asker: number, key: Address | undefined): void {
+    const dialled = [...this.#conns.values()].flatMap(({ peer, to }) => (peer?.id === asker && to) || []);
+    const verdict = this.admission.verdictOn(cx, { id: asker, key }, dialled);
+    // `vivarium doctor` asks without a key, for the configuration in the notification.
+    this.#answer(cx, link, verdict, key === undefined ? ASKER + asker : undefined);
+  }
+
+  #confirm(cx: Context, link: Link, greeting: Greeting & { readonly id: number }, rest: Uint8Array): void {
+    const { id } = greeting;
+    const key = asKey(greeting.addresses[0]);
+    link.state = "confirming";
+    link.until = Infinity;
+    cx.pause(link.conn);
+    // An election does not wait for a voter that is down.
+    const known = this.#peers.get(id);
+    if (known !== undefined) known.down = false;
+    this.admission.check(cx, { id, key }, [], (then, outcome) => {
+      if (link.state !== "confirming" || !this.#conns.has(link.conn)) return;
+      then.resume(link.conn);
+      if (outcome.cause === undefined || outcome.cause === "unlisted") {
+        link.isConfirmed = outcome.address !== undefined;
+        link.verdict = key && { cause: outcome.cause };
+        this.#accept(then, link, greeting, rest);
+      } else this.#deny(then, link, id, outcome, key !== undefined);
+      this.#updateDeadline();
+    });
+  }
+
+  /** An address from a greeting is dialled only after the listed ones have failed. */
+  #openDialled(cx: Context, link: Link, peer: RemotePeer): void {
+    const listed = addressesOf(this.#host.view, peer.id, []);
+    link.isConfirmed = listed.includes(link.to!);
+    if (!link.isConfirmed && this.admission.isChecked(peer.id)) {
+      peer.advertised = [];
+      this.#deny(cx, link, peer.id, { cause: "unanswered", address: listed[0] }, true);
+      return this.#markDown(cx, peer, "unreachable");
+    }
+    link.awaitsVerdict = link.isConfirmed;
+    if (!this.#host.view.has(peer.id)) link.verdict = { cause: "unlisted" };
+    this.#open(cx, link, peer);
+  }
+
+  /** The notification has the configuration, from which a member learns that a reconfig has moved its port. */
+  #deny(cx: Context, link: Link, id: number, denial: Denial, readsVerdicts: boolean): void {
+    this.admission.record.onDenied(cx, id, link.from ?? link.to, denial);
+    this.#answer(cx, link, readsVerdicts ? denial : undefined, id);
+  }
+
+  #answer(cx: Context, link: Link, verdict: Verdict | undefined, notified: number | undefined): void {
+    link.state = "answered";
+    link.until = cx.now + Math.min(CALLBACK_WAIT, this.#host.ensemble.electionConnectTimeout);
+    if (verdict !== undefined) cx.send(link.conn, encodeVerdict(verdict));
+    const message = notified === undefined ? undefined : this.#listener.notificationFor(notified);
+    if (message !== undefined) this.#sendWithReport(cx, link, message);
+  }
+
+  #noteOpened(cx: Context, link: Link, { id }: RemotePeer): void {
+    const { record } = this.admission;
+    // If the other end still refuses this server, it says so at once.
+    record.onAdmittedBy(id);
+    if (this.#host.view.has(id)) record.onAdmitted(id);
+    else if (id >= 0) record.onUnlisted(cx, id, link.from ?? link.to);
+  }
+
+  /** Closes a link that was opened before its id had an address here. Returns whether it has. */
+  #dropUnconfirmed(cx: Context, peer: RemotePeer): boolean {
+    if (peer.link === undefined || peer.link.isConfirmed || !this.admission.isChecked(peer.id)) return false;
+    this.#drop(cx, peer.link);
+    peer.link = undefined;
+    return true;
+  }
+
+  /** Returns false if the frame is no verdict. */
+  #takeVerdict(cx: Context, link: Link, { id }: RemotePeer): boolean {
+    const { bytes, start, end } = link.frames;
+    const verdict = readVerdict(bytes, start, end);
+    if (link.awaitsVerdict) this.admission.record.onSeen(id, verdict !== undefined);
+    link.awaitsVerdict = false;
+    if (verdict?.cause !== undefined && this.#host.view.has(id))
+      this.admission.record.onDeniedBy(cx, id, { cause: verdict.cause, address: verdict.address });
+    return verdict !== undefined;
   }
 
   // Messages
@@ -364,9 +475,15 @@ export class Links {
     // A peer that does not read gets only the newest message when it resumes.
     peer.waiting = cx.queued(link.conn) > QUEUED_HIGH_WATER;
     if (peer.waiting) return;
+    if (link.verdict !== undefined) cx.send(link.conn, encodeVerdict(link.verdict));
+    link.verdict = undefined;
+    this.#sendWithReport(cx, link, peer.last!);
+  }
+
+  #sendWithReport(cx: Context, link: Link, message: Uint8Array): void {
     const report = this.#host.report?.();
-    if (report === undefined) return cx.send(link.conn, peer.last!);
-    writeWithReport(this.#writer.clear(), peer.last!, report);
+    if (report === undefined) return cx.send(link.conn, message);
+    writeWithReport(this.#writer.clear(), message, report);
     cx.send(link.conn, this.#writer.bytes, 0, this.#writer.length);
   }
 
@@ -387,6 +504,8 @@ export class Links {
         return this.#listener.onReachabilityChanged(cx);
       }
       if (status === "partial") break;
+      if (this.#dropUnconfirmed(cx, peer)) return this.#listener.onReachabilityChanged(cx);
+      if (this.#takeVerdict(cx, link, peer)) continue;
       this.#listener.onFrame(cx, peer.id, frames.bytes, frames.start, frames.end);
       // The listener may have closed the link.
       if (link.state !== "open") return;
@@ -445,8 +564,9 @@ export class Links {
 
   verify(audit: Audit, mayReconnect: boolean): void {
     const [conns, peers] = [[...this.#conns.values()], [...this.#peers.values()]];
+    this.admission.questions.verify(audit);
     for (const { conn, state, frames } of conns) {
-      audit.owns(conn, state === "closing" ? "closed" : "open");
+      audit.owns(conn, state === "closing" ? "closed" : state === "confirming" ? "paused" : "open");
       frames.verify(audit);
     }
     audit.sameItems(

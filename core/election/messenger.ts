@@ -32,22 +32,22 @@ export class Messenger {
   }
 
   send(cx: Context, id: number, state: PeerState, vote: Vote, round: number): void {
-    this.#links.send(cx, id, this.#encode(state, vote, round));
+    this.#links.send(cx, id, this.encode(state, vote, round));
   }
 
   /** Sends a LOOKING notification to every other voter. */
   broadcast(cx: Context, vote: Vote, round: number): void {
-    const message = this.#encode(PeerState.looking, vote, round);
+    const message = this.encode(PeerState.looking, vote, round);
     for (const id of this.#view.voters()) if (id !== this.#view.myId) this.#links.send(cx, id, message);
   }
 
   /** After an election, a voter that reconnects is sent the result instead of this server's last LOOKING vote. */
   replaceLast(state: PeerState, vote: Vote): void {
-    const message = this.#encode(state, vote, vote.round);
+    const message = this.encode(state, vote, vote.round);
     for (const id of this.#view.voters()) this.#links.replaceLast(id, message);
   }
 
-  #encode(state: PeerState, { leader, zxid, peerEpoch }: Vote, round: number): Uint8Array {
+  encode(state: PeerState, { leader, zxid, peerEpoch }: Vote, round: number): Uint8Array {
     const config = this.#view.current.text();
     writeNotification(this.#writer.clear(), { state, leader, zxid, round, peerEpoch, config });
     return this.#writer.take();

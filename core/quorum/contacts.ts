@@ -9,9 +9,11 @@ import type { Address, Millis } from "../actor.ts";
  * - `tls`, `login`: the TLS handshake or the SASL login has failed;
  * - `sameId`: the other end has this server's id;
  * - `join`: the leader has refused a packet of a server that has named itself;
+ * - `unconfirmed`: this server has not admitted a caller as a member (election/admission.ts);
+ * - `unlisted`, `notAdmitted`: a member has not admitted this server, because it has no line for it, or another address;
  * - `protocol`: anything else, which a port scanner or a health check may cause too.
  */
-export type RefusalKind = "tls" | "login" | "sameId" | "join" | "protocol";
+export type RefusalKind = "tls" | "login" | "sameId" | "join" | "unconfirmed" | "unlisted" | "notAdmitted" | "protocol";
 
 export interface ContactRefusal {
   readonly kind: RefusalKind;
@@ -81,6 +83,11 @@ export class Contacts {
   /** The same step has now succeeded with the same other end. */
   onPassed(step: Omit<ContactRefusal, "reason">): void {
     this.#forget((each) => isSameStep(each, step));
+  }
+
+  /** Forgets the refusals of one kind with `server`, or with any server. */
+  forget(kind: RefusalKind, server: number | undefined): void {
+    this.#forget((each) => each.kind === kind && each.server === (server ?? each.server));
   }
 
   expire(now: Millis): void {

@@ -1,4 +1,5 @@
 /** Words the record of a member's contacts, so that it does not advise starting a server that runs. */
+import { cite } from "../base/manual.ts";
 import type { Member } from "../quorum/config-text.ts";
 import type { ContactRefusal, Contacts } from "../quorum/contacts.ts";
 import { otherEndOf, REFUSAL_LIFETIME } from "../quorum/contacts.ts";
@@ -10,13 +11,14 @@ const SETTINGS = "the members' sslQuorum, portUnification, ssl.quorum and quorum
 const SAME_ID =
   "A caller has this server's id: two members have the same myid, or two server.N lines lead to one member. " +
   "Check that each member's myid is the N of the line with its own address";
+const UNCONFIRMED = `If that caller is the member, correct its line, its DNS record or the firewall; see ${cite("admission")}`;
 const KEEP_DATA = "Correct that first, and accept no loss of data: a voter that runs may have the latest writes";
 /** For each kind. The log has the others. */
 const LISTED_MAX = 3;
 
 /** What is known of a voter from which there is no vote. */
 interface Absence {
-  readonly state: "refused" | "silent" | "unresolved" | "unreachable";
+  readonly state: "refused" | "unconfirmed" | "silent" | "unresolved" | "unreachable";
   readonly text: string;
   readonly failure?: ContactRefusal;
 }
@@ -27,7 +29,7 @@ export function explainAbsence(waiting: Waiting, absent: readonly Member[], cont
   const absences = absent.map((member) => absenceOf(member, contacts));
   const those = (...states: Absence["state"][]): string[] =>
     states.flatMap((wanted) => absences.flatMap(({ state, text }) => (state === wanted ? text : [])));
-  const known = those("refused", "silent", "unresolved");
+  const known = those("refused", "unconfirmed", "silent", "unresolved");
   const hasSameId = contacts.refusals.some(({ kind }) => kind === "sameId");
   if (known.length === 0 && !hasSameId) return waiting;
   const isRefused = those("refused").length > 0;
@@ -35,14 +37,15 @@ export function explainAbsence(waiting: Waiting, absent: readonly Member[], cont
   const advice = [
     isRefused && `Compare ${SETTINGS}, passwords and certificates`,
     hasSameId && SAME_ID,
+    those("unconfirmed").length > 0 && UNCONFIRMED,
     those("silent").length > 0 &&
       'A server that accepts connections is starting or paused, or refuses this server: "vivarium status" on it, or its log, ' +
-        `says why${isRefused || hasSameId ? "" : `. If that lasts, compare ${SETTINGS}, and their myid`}`,
+        `says why${isRefused || hasSameId ? "" : `. If that lasts, compare ${SETTINGS}, their myid, and their lines for this server`}`,
     // In a container network, the name of a stopped server does not resolve either.
     those("unresolved").length > 0 &&
       "If a server whose name does not resolve is running, correct its server.N line or DNS",
   ];
-  const runs = isRefused || hasSameId || those("silent").length > 0;
+  const runs = isRefused || hasSameId || those("unconfirmed", "silent").length > 0;
   if (!runs) return { ...waiting, reason: sentences(waiting.reason, `Also, ${known.join("; ")}`, ...advice) };
   const first = sentences(known.join("; "), ...advice);
   if (waiting.kind === "ensemble") return { ...waiting, reason: sentences(first, `Meanwhile, ${waiting.reason}`) };
@@ -67,6 +70,9 @@ export function explainAbsence(waiting: Waiting, absent: readonly Member[], cont
 }
 
 function absenceOf({ id, electionAddresses }: Member, contacts: Contacts): Absence {
+  const denial = contacts.refusals.find(({ kind, server }) => kind === "unconfirmed" && server === id);
+  if (denial !== undefined)
+    return { state: "unconfirmed", failure: denial, text: `a caller with the id ${id} ${describeFailure(denial)}` };
   const outcomes = electionAddresses.map((address) => contacts.outcomeAt(address));
   const unanswered: Absence = outcomes.includes("unresolved")
     ? { state: "unresolved", text: `the host name of server ${id} does not resolve` }
@@ -104,8 +110,13 @@ export function describeRefusals(refusals: readonly ContactRefusal[]): string | 
 /** Adds the refusals that {@link explainAbsence} has not named for the `absent` voters. */
 export function withRefusals(waiting: Waiting, absent: readonly Member[], contacts: Contacts): Waiting {
   const named = absent.map((member) => absenceOf(member, contacts).failure);
-  const others = contacts.refusals.filter((refusal) => !named.includes(refusal));
+  const others = contacts.refusals.filter((refusal) => !named.includes(refusal) && !isDenial(refusal));
   return { ...waiting, reason: sentences(waiting.reason, describeRefusals(others)) };
+}
+
+/** A member has not admitted this server. role-waits.ts words that. */
+export function isDenial({ kind }: ContactRefusal): boolean {
+  return kind === "unlisted" || kind === "notAdmitted";
 }
 
 function sentences(...parts: readonly (string | false | undefined)[]): string {

@@ -4,6 +4,7 @@
  */
 import { cite, linkTo } from "../base/manual.ts";
 import { EPOCH_MAX } from "../base/zxid.ts";
+import type { ContactRefusal } from "../quorum/contacts.ts";
 import type { StorageError } from "../storage/disk/disk-runner.ts";
 import type { Role } from "../zab/role.ts";
 import type { Phase } from "./peer/phase.ts";
@@ -25,6 +26,8 @@ export interface RoleFacts {
   readonly acceptedEpoch: number;
   /** Why the last write of an epoch failed. */
   readonly diskError: StorageError | undefined;
+  /** The members that have lately not admitted this server. */
+  readonly denials: readonly ContactRefusal[];
 }
 
 export type RoleWaitName =
@@ -33,6 +36,8 @@ export type RoleWaitName =
   | "diskFull"
   | "diskError"
   | "noEpochLeft"
+  | "notListed"
+  | "notConfirmed"
   | "roleFails"
   | "syncing"
   | "electing";
@@ -92,6 +97,24 @@ export const ROLE_WAITS: Readonly<Record<RoleWaitName, RoleWait>> = {
     command: STATUS,
     applies: ({ acceptedEpoch, failedRoles }) => acceptedEpoch >= EPOCH_MAX && failedRoles > 0,
   },
+  notListed: {
+    kind: "failure",
+    says: "is not listed as a member by the others",
+    cause: "A member has no line for this server. It is new, was removed, or belongs to another ensemble.",
+    wayOut: `[Add it, or stop it](${linkTo("admission")}).`,
+    advice: `If it is to be a member of that ensemble, add it with "reconfig -add", or else to the members' files. Otherwise stop it. See ${cite("admission")}`,
+    command: STATUS,
+    applies: ({ denials }) => denials.some(({ kind }) => kind === "unlisted"),
+  },
+  notConfirmed: {
+    kind: "failure",
+    says: "is not confirmed as a member",
+    cause: "A member has called the election address in its line for this server, and has not reached this server.",
+    wayOut: `[Correct the line, the name, the firewall or \`myid\`](${linkTo("admission")}).`,
+    advice: `Check this server's myid. If that is right, the others must reach its election port at the address in their line: correct the line, its DNS record or the firewall. See ${cite("admission")}`,
+    command: STATUS,
+    applies: ({ denials }) => denials.length > 0,
+  },
   roleFails: {
     kind: "failure",
     says: "fails to lead or follow after each election",
@@ -124,15 +147,30 @@ export const ROLE_WAITS: Readonly<Record<RoleWaitName, RoleWait>> = {
 
 const NAMES = Object.keys(ROLE_WAITS) as RoleWaitName[];
 
-/** `known` is the wait of data-loss/waits.ts, which comes first. It must not hide a disk that fails. */
+/** `known` is the wait of data-loss/waits.ts, which comes first. It must not hide a disk that fails, or a refusal. */
 export function whyNotServing(known: Waiting | undefined, facts: RoleFacts): Waiting {
-  const { diskError, lastRole } = facts;
-  if (known !== undefined)
-    return diskError === undefined ? known : { ...known, reason: `${known.reason}. Also, ${diskError.message}` };
+  const { diskError, lastRole, denials } = facts;
+  if (known !== undefined && diskError !== undefined)
+    return { ...known, reason: `${known.reason}. Also, ${diskError.message}` };
   const name = NAMES.find((each) => ROLE_WAITS[each].applies(facts))!;
+  const isDenied = name === "notListed" || name === "notConfirmed";
+  if (known !== undefined && !isDenied) return known;
   const { kind, says, advice, command } = ROLE_WAITS[name];
-  const evidence = facts.isStopping ? undefined : (diskError?.message ?? (lastRole && describeEnd(lastRole)));
-  return { name, kind, reason: [`this server ${says}`, evidence, advice].filter(Boolean).join(". "), command };
+  const ofRole = isDenied ? describeDenials(denials) : lastRole && describeEnd(lastRole);
+  const evidence = facts.isStopping ? undefined : (diskError?.message ?? ofRole);
+  const reason = [`this server ${says}`, evidence, advice].filter(Boolean).join(". ");
+  if (known === undefined) return { name, kind, reason, command };
+  // The other wait may be a result of the refusal, and its command may give up data.
+  const otherwise = `Correct that first, and accept no loss of data. The rest applies only afterwards: ${known.reason}`;
+  return { name, kind, reason: `${reason}. ${otherwise}`, command };
+}
+
+function describeDenials(denials: readonly ContactRefusal[]): string {
+  const byReason = Map.groupBy(denials, ({ reason }) => reason);
+  return Array.from(byReason, ([reason, same]) => {
+    const ids = same.map(({ server }) => server!).sort((a, b) => a - b);
+    return `At server${ids.length > 1 ? "s" : ""} ${ids.join(", ")}, ${reason}`;
+  }).join(". ");
 }
 
 function describeEnd({ kind, leader, reason }: EndedRole): string {

@@ -58,13 +58,33 @@ export class LeaderReconfigGate implements ReconfigGate {
     });
     if (typeof next === "number") return next;
     // Apache 3.9 would stop serving. Only an active configuration with that form shows that none is a member.
-    if (next.listsTlsPort && !this.#view.current.listsTlsPort) {
+    if (this.#addsFirstTlsPort(next)) {
       // Once, because the caller's permission is checked later.
       if (!this.#hasWarned) cx.facts.log("warn", FIRST_TLS_PORT, {});
       this.#hasWarned = true;
       return Code.BADARGUMENTS;
     }
     return { type: OpCode.reconfig, path: CONFIG_PATH, data: encodeUtf8(next.text()), version: -1 };
+  }
+
+  /** The configuration that `body` asks for, if only the lack of a quorum could make it fail. */
+  wantedBy(body: Reader): QuorumConfig | undefined {
+    const request = readReconfigRequest(body);
+    const view = this.#view;
+    const rules = { view, multiAddress: this.#multiAddress, standaloneEnabled: this.#standaloneEnabled };
+    const next = body.failed ? Code.MARSHALLINGERROR : validConfig(request, { ...rules, zxid: view.lastSeen.version });
+    return typeof next === "number" || this.#addsFirstTlsPort(next) ? undefined : next;
+  }
+
+  /** Whether `next` has no quorum yet, and would have one with the voters that are no members yet. */
+  awaitsJoiners(cx: Context, next: QuorumConfig): boolean {
+    const synced = syncedVoters(this.#view, this.#syncedFollowers(cx));
+    const joiners = next.voters.filter((id) => !this.#view.has(id));
+    return !next.containsQuorum(synced) && next.containsQuorum(synced.union(new Set(joiners)));
+  }
+
+  #addsFirstTlsPort(next: QuorumConfig): boolean {
+    return next.listsTlsPort && !this.#view.current.listsTlsPort;
   }
 }
 
@@ -80,8 +100,17 @@ export interface ReconfigContext {
 
 /** The configuration that `request` makes, or the code of the first check that fails, in Java's order. */
 export function nextConfig(request: ReconfigRequest, context: ReconfigContext): QuorumConfig | number {
+  const next = validConfig(request, context);
+  if (typeof next === "number") return next;
+  return next.containsQuorum(syncedVoters(context.view, context.syncedFollowers)) ? next : Code.NEWCONFIGNOQUORUM;
+}
+
+function validConfig(
+  request: ReconfigRequest,
+  context: Omit<ReconfigContext, "syncedFollowers">,
+): QuorumConfig | number {
   const { view, zxid } = context;
-  const { current, lastSeen, myId } = view;
+  const { current, lastSeen } = view;
   if (lastSeen.version !== current.version) return Code.RECONFIGINPROGRESS;
   // A version beyond 2^53 is inexact, but never equals a real one.
   if (request.curConfigId !== -1 && request.curConfigId !== lastSeen.version) return Code.BADVERSION;
@@ -94,12 +123,15 @@ export function nextConfig(request: ReconfigRequest, context: ReconfigContext): 
   const next = wanted.withVersion(zxid);
   if (utf8Length(next.text()) > TEXT_MAX) return Code.BADARGUMENTS;
   // Every server reads the configuration from this text, and the leader asserts that it can.
-  if ("error" in QuorumConfig.parse(next.text())) return Code.BADARGUMENTS;
-  // A server that has just become an observer is about to reconnect, and will not acknowledge. If it counted, the
-  // change might never commit, and no leader could be elected while it is pending.
-  const synced = new Set([...context.syncedFollowers].filter((id) => membershipOf(id, current) !== "observer"));
-  synced.add(myId);
-  return next.containsQuorum(synced) ? next : Code.NEWCONFIGNOQUORUM;
+  return "error" in QuorumConfig.parse(next.text()) ? Code.BADARGUMENTS : next;
+}
+
+/**
+ * A server that has just become an observer is about to reconnect, and will not acknowledge. If it counted, the change
+ * might never commit, and no leader could be elected while it is pending.
+ */
+function syncedVoters({ current, myId }: QuorumView, followers: ReadonlySet<number>): Set<number> {
+  return new Set([...followers].filter((id) => membershipOf(id, current) !== "observer")).add(myId);
 }
 
 /** Leaving servers first, then joining ones. Undefined: some part of the request is malformed. */

@@ -210,6 +210,8 @@ function configure(
     const problem = misreadLine(line, inEnsemble);
     if (problem !== undefined) findings.add("warning", `${place(line)}: ${problem}`);
   }
+  if (membership?.ensemble !== undefined && authenticatesMembers(draft, quorumAuth))
+    Object.assign(membership.ensemble, { verifyMembers: false });
   const built = finish(draft, membership, report);
   // After an error the draft is incomplete.
   if (findings.messages("error").length === 0) reportIdleKeys(draft, built, [...written.keys()], where, findings);
@@ -424,4 +426,9 @@ function extraSchemes(draft: ConfigDraft): ("x509" | "ensemble" | "sasl")[] {
 /** ZooKeeper writes -1 for "not set". */
 function fallback(value: number | undefined, otherwise: number): number {
   return value === undefined || value < 0 ? otherwise : value;
+}
+
+/** Whether every caller on the ports between members has to log in, or to show a certificate. */
+function authenticatesMembers({ quorum }: ConfigDraft, sasl: ServeConfig["quorumAuth"]): boolean {
+  return sasl?.required === true || (quorum.tlsOn && !quorum.plainToo && (quorum.tls.clientAuth ?? "need") === "need");
 }

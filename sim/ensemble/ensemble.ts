@@ -46,7 +46,7 @@ export interface EnsembleOptions extends SimulatorOptions {
   readonly boot: (config: ServerConfig, seed: number, run: number, host: string) => Actor;
   /** Overrides of the server settings. */
   readonly config?: Partial<ServerConfig>;
-  /** Overrides of the ensemble settings. Unlike on a real server, `emptyStartNeedsAllVoters` is false by default. */
+  /** Overrides of the ensemble settings. Unlike on a real server, `emptyStartNeedsAllVoters` and `verifyMembers` are false by default. */
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Each server's disk. Default: a fast one that never fills up. */
   readonly disk?: DiskProfile;
@@ -78,11 +78,12 @@ export const FAST_ELECTION: Partial<EnsembleConfig> = Object.freeze({
 });
 /**
  * Where a scenario's `ensemble` differs from a real server's defaults. A stored scenario or run that does not name
- * `emptyStartNeedsAllVoters` was made without that wait, and has to replay as it did.
+ * `emptyStartNeedsAllVoters` or `verifyMembers` was made without them, and has to replay as it did.
  */
 export const SIMULATED_ENSEMBLE: Partial<EnsembleConfig> = Object.freeze({
   ...FAST_ELECTION,
   emptyStartNeedsAllVoters: false,
+  verifyMembers: false,
 });
 
 /** Configured servers on hosts of a {@link Simulator}, without clients or checkers. Call `start`, then `settle`. */

@@ -64,6 +64,7 @@ const TABLE = {
     reportedAs: ["passwordsOutdated"],
   },
   "connections kept": { label: "connections kept through an election", reportedAs: ["connectionsKept"] },
+  "reconfig held": { label: "reconfig held for the servers that it adds", reportedAs: ["reconfigHeld"] },
   "submitted again": { label: "request submitted again after an election", reportedAs: ["submittedAgain"] },
   "session moved": {},
   "session expired": { reportedAs: ["sessionExpired", "localSessionExpired"], standalone: true },

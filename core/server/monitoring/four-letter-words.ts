@@ -43,14 +43,15 @@ export function isReadOnly({ mode, refusesWrites }: ServerStatus): boolean {
 }
 
 /** The answer to `srvr why`. */
-function troubleOf({ waiting, refused, acceptedLoss, passwords = [], config, state }: WordSource): string {
+function troubleOf(source: WordSource): string {
+  const { waiting, refused, acceptedLoss, passwords = [], unprotected = [], config, state } = source;
   const lines =
     waiting === undefined ? [] : [`Waiting: ${waiting.reason}`, `Command: ${waiting.command}`, `Name: ${waiting.name}`];
   for (const problem of config.description.unboundPorts?.() ?? []) lines.push(`Warning: ${problem}`);
   for (const problem of [config.description.descriptorShortage?.(), refused, state && describeFullTree(state)])
     if (problem !== undefined) lines.push(`Warning: ${problem}`);
   if (acceptedLoss !== undefined) lines.push(`Note: ${describeAcceptedLoss(acceptedLoss)}`);
-  return [...lines, ...passwords].map((line) => `${printable(line)}\n`).join("");
+  return [...lines, ...passwords, ...unprotected].map((line) => `${printable(line)}\n`).join("");
 }
 
 /**

@@ -30,7 +30,7 @@ import type { Database } from "../database.ts";
 import { waitForStorage, withRestore } from "../files/waits.ts";
 import { writability } from "../files/writability.ts";
 import type { Contacts } from "../../quorum/contacts.ts";
-import { describeRefusals, withRefusals } from "../contact-messages.ts";
+import { describeRefusals, isDenial, withRefusals } from "../contact-messages.ts";
 import { PeerElectionHost } from "./election-host.ts";
 import { PeerEvents } from "./events.ts";
 import { PeerLifecycle } from "./lifecycle.ts";
@@ -208,6 +208,7 @@ export class Peer implements Actor, PortServer {
       lastRole,
       diskError,
       acceptedEpoch: accepted,
+      denials: this.contacts.refusals.filter(isDenial),
     };
     const forFiles = waitForStorage(writability(files.phase, this.database?.log), true);
     const { contacts } = this;
@@ -222,6 +223,7 @@ export class Peer implements Actor, PortServer {
       refused: isServing ? describeRefusals(contacts.refusals.filter(({ kind }) => kind !== "protocol")) : undefined,
       acceptedLoss: this.#parts.lineage.loss,
       passwords: isServing ? this.passwords.report(active!.role.describe().leader!, (id) => this.view.has(id)) : [],
+      unprotected: this.#life.election.links.admission.record.report(),
       lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,
       servingSince: active?.kind === "serving" ? active.since : undefined,

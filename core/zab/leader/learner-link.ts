@@ -10,7 +10,7 @@ import type { LagFeed } from "./lag-feed.ts";
 
 /**
  * A learner's states, in order:
- * - `arriving`: has not sent its id;
+ * - `arriving`: has not sent its id, or is not admitted with it (callers.ts);
  * - `announced`: has sent it, and waits for LEADERINFO;
  * - `invited`: was sent LEADERINFO, and its ACKEPOCH is awaited;
  * - `promised`: has sent ACKEPOCH, and waits for a quorum;
@@ -41,6 +41,7 @@ export class LearnerLink {
   readonly remote: Address;
   stream: PacketStream;
   state: LinkState = "arriving";
+  hasSentId = false;
 
   // From FOLLOWERINFO or OBSERVERINFO
   id = -1;

@@ -20,6 +20,7 @@ export interface Revalidation {
 
 export function revalidate(cx: Context, state: ServerState, broadcast: Broadcast, asked: Revalidation): void {
   const { session, timeout, link, answer } = asked;
+  broadcast.reconfigWait.onResumed(cx, session);
   const needsMove = (): boolean => logsMoves(state) && state.sessions.isLive(session);
   const isLogged = needsMove();
   if (isLogged) {

@@ -2,11 +2,12 @@
  * A learner's handshake with its leader: FOLLOWERINFO, LEADERINFO and ACKEPOCH (Java: Learner.registerWithLeader).
  * ACKEPOCH is a promise to follow no earlier epoch, so acceptedEpoch is durable before it is sent.
  */
-import type { Context } from "../../actor.ts";
+import type { Address, Context } from "../../actor.ts";
 import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../../exit-codes.ts";
 import { Writer } from "../../jute/writer.ts";
+import { readVerdict } from "../../protocol/admission-messages.ts";
 import {
   PROTOCOL_VERSION,
   PacketType,
@@ -24,7 +25,7 @@ const NO_HISTORY = ZXID_ZERO;
 /** The currentEpoch in an ACKEPOCH if this epoch was already accepted. The leader does not count that ACKEPOCH. */
 const ALREADY_PROMISED = -1;
 
-export function introduce(out: Writer, host: RoleHost, isObserver: boolean): void {
+export function introduce(out: Writer, host: RoleHost, isObserver: boolean, key: Address | undefined): void {
   const info = new Writer(24);
   writeLearnerInfo(info, {
     serverId: host.myId,
@@ -35,6 +36,7 @@ export function introduce(out: Writer, host: RoleHost, isObserver: boolean): voi
     takesExtensions: true,
     takesLineage: true,
     passwords: host.passwords.ownObstacle === undefined ? "secret" : "public",
+    key,
   });
   const type = isObserver ? PacketType.observerInfo : PacketType.followerInfo;
   writePacket(out, type, packZxid(host.epochs.accepted, 0), info.bytes, 0, info.length);
@@ -109,4 +111,10 @@ function onEpochFailed(cx: Context, host: RoleHost): void {
   const { diskError, writeFailure } = host.epochs;
   if (isRemoval(diskError, host.config)) host.leave(cx, writeFailure);
   else cx.halt(EXIT_DATA_DIRECTORY, writeFailure);
+}
+
+/** NOTADMITTED has the frame of a verdict, which begins with its length. */
+export function noteDenial(cx: Context, host: RoleHost, leader: number, data: Uint8Array | null): void {
+  const { cause, address } = (data && readVerdict(data, 4, data.length)) ?? {};
+  if (cause !== undefined) host.admission.record.onDeniedBy(cx, leader, { cause, address });
 }
