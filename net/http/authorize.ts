@@ -15,6 +15,7 @@ import { CONFIG_PATH } from "../../core/tree/paths.ts";
 import { addressOf } from "../host/tcp.ts";
 import { CommandError, NOT_SERVING } from "./command.ts";
 import type { ServingCall } from "./command.ts";
+import { isFromLocalhost } from "./paths.ts";
 
 const ALL = [Perms.READ, Perms.WRITE, Perms.CREATE, Perms.DELETE, Perms.ADMIN];
 const ACL_ENTRIES_PER_TURN = 2000;
@@ -131,5 +132,7 @@ function clientPortIsOpenTo({ instance, request: { socket } }: ServingCall): boo
   const remote = addressOf(socket);
   const local = socket.localAddress?.replace("::ffff:", "");
   const wildcards = preferIPv4Stack && local?.includes(":") ? ["::"] : ["::", "0.0.0.0"];
-  return [...wildcards, local].includes(clientPortAddress) || (remote !== undefined && isLoopback(remote));
+  if (wildcards.includes(clientPortAddress) || isFromLocalhost(socket)) return true;
+  // Any other loopback address may be that of a sidecar which forwards only the admin port.
+  return local === clientPortAddress && remote !== undefined && !isLoopback(remote);
 }

@@ -1,5 +1,5 @@
 /** Who may see the paths of nodes, whatever their ACLs: the super user, and a caller on this machine. Not in Apache. */
-import { isLoopback } from "../../core/auth/ip-addresses.ts";
+import type { Socket } from "node:net";
 import { cite } from "../../core/base/manual.ts";
 import { addressOf } from "../host/tcp.ts";
 import { CommandError } from "./command.ts";
@@ -32,9 +32,13 @@ export function namesNode(metricKey: string): boolean {
   return metricKey.endsWith("_per_namespace");
 }
 
+/** Not all of 127.0.0.0/8: the sidecar of a service mesh forwards remote callers from an address such as 127.0.0.6. */
+export function isFromLocalhost(socket: Socket): boolean {
+  return /^(127\.0\.0\.1|\[::1\]):/.test(addressOf(socket) ?? "");
+}
+
 function whyNotLocal({ request, instance }: Call): string | undefined {
-  const remote = addressOf(request.socket);
-  if (remote === undefined || !isLoopback(remote)) return "the caller is not on a loopback address";
+  if (!isFromLocalhost(request.socket)) return "the caller's address is not 127.0.0.1 or ::1";
   const header = PROXY_HEADERS.find((name) => name.toLowerCase() in request.headers);
   if (header !== undefined) return `the request has the header ${header} of a proxy`;
   // A web page reaches loopback too, under a name of its own (DNS rebinding).

@@ -41,7 +41,7 @@ export async function prepareNetwork(): Promise<void> {
 
 /** Until the test ends, a connection to the result reaches `port` from the other host. */
 export async function fromOtherHost(port: number, family: 4 | 6 = 4): Promise<Endpoint> {
-  if (otherHost === undefined) return pretend(port, family);
+  if (otherHost === undefined) return pretend(port, family === 4 ? "192.0.2.1" : "2001:db8::1");
   const { prefix, address } = otherHost;
   const target = family === 4 ? BRIDGE_ADDRESS : BRIDGE_IPV6;
   const relay = new Process(prefix[0]!, [
@@ -60,8 +60,7 @@ export async function fromOtherHost(port: number, family: 4 | 6 = 4): Promise<En
 }
 
 /** `remoteAddress` cannot be replaced, so this replaces the method behind it. */
-function pretend(port: number, family: 4 | 6): Endpoint {
-  const address = family === 4 ? "192.0.2.1" : "2001:db8::1";
+export function pretend(port: number, address: string): Endpoint {
   const real = net.Socket.prototype._getpeername;
   const spy = vi.spyOn(net.Socket.prototype, "_getpeername").mockImplementation(function (this: net.Socket) {
     return this.localPort === port ? { ...real.call(this), address } : real.call(this);

@@ -9,7 +9,7 @@ import { digestId } from "../../../core/auth/providers.ts";
 import { Perms } from "../../../core/protocol/data.ts";
 import { testWith } from "../../support/features.ts";
 import { certificate, Site } from "../site.ts";
-import { fromOtherHost, IS_REAL, prepareNetwork } from "./other-host.ts";
+import { fromOtherHost, IS_REAL, prepareNetwork, pretend } from "./other-host.ts";
 import type { Endpoint } from "./other-host.ts";
 
 const SUPER = { authorization: "digest root:hunter3" };
@@ -109,6 +109,21 @@ testWith("IPv6 on loopback")("a caller on ::1, or on an IPv4-mapped loopback add
   expect(await outcome((await start(IS_REAL ? "::" : "::ffff:127.0.0.1")).loopback)).toBe("shown");
 });
 
+test.each(["127.0.0.6", "127.0.0.10", "::ffff:127.0.0.6"])(
+  "a sidecar that calls from %s is not local",
+  async (address) => {
+    const { zk, port, loopback } = await start();
+    expect(await outcome(loopback)).toBe("shown");
+    const sidecar = pretend(port, address);
+    expect(await outcome(sidecar)).toBe("refused");
+    expect(await outcome(sidecar, SUPER)).toBe("shown");
+    // The client port is on 127.0.0.1, so the sidecar's callers do not have the rights of its anonymous clients.
+    await zk.delete("/vault/token-4711");
+    await zk.delete("/vault");
+    expect((await get(sidecar, "snapshot", { authorization: "digest any:one" })).body).toContain("client port");
+  },
+);
+
 test("a caller on another host can use every other page and command, and none has a node's name", async () => {
   const { port, loopback } = await start();
   expect((await get(loopback, "monitor")).body).toContain("vault_write_per_namespace");
@@ -131,7 +146,7 @@ test("a refusal names its cause, and does not tell whether a node exists", async
   expect(await errorOf(loopback, "dump", { host: "page.example" })).toContain('the Host "page.example"');
   expect(await errorOf(loopback, "dump", { via: "1.1 proxy" })).toContain("the header Via");
   const remote = await fromOtherHost(port);
-  expect(await errorOf(remote, "dump")).toMatch(/super user.*not on a loopback address.*monitoring\.md/);
+  expect(await errorOf(remote, "dump")).toMatch(/super user.*is not 127.0.0.1 or ::1.*monitoring\.md/);
   expect(await errorOf(remote, "dump", OWNER)).toContain("the credentials are not the super user's");
   expect(await get(remote, "top?path=/vault/guess")).toEqual(await get(remote, "top?path=/vault/token-4711"));
 });
