@@ -2,12 +2,16 @@
 /** The `vivarium` command. Each subcommand is a module that is loaded only when it runs, which keeps the start fast. */
 import "./own-imports.ts";
 import { Command } from "commander";
+import { ignoreDebugSignal } from "./debug-signal.ts";
 import { addAliases } from "./options/aliases.ts";
 import { GROUPS } from "./subcommands.ts";
 import { cite } from "../core/base/manual.ts";
 import { escapeControls } from "../core/base/printable.ts";
 import { VERSION } from "../real/version.ts";
 
+const [, , wanted, topic] = process.argv;
+// Before the subcommand is loaded, which takes most of the start.
+if (wanted === "serve" || wanted === "ensemble") ignoreDebugSignal();
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   // `serve`, `explore` and others add their own listener, and keep running.
   if (process.stdout.listenerCount("error") > 1) return;
@@ -28,7 +32,6 @@ const program = new Command("vivarium")
     // ZooKeeper's exit code for an invalid invocation is 2; commander's is 1.
     process.exit(error.exitCode === 0 ? 0 : 2);
   });
-const [, , wanted, topic] = process.argv;
 for (const { heading, commands } of GROUPS) {
   for (const { name, summary, load } of commands) {
     const command = program.command(name).description(summary).helpGroup(heading);

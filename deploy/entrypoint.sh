@@ -8,5 +8,5 @@ export VIVARIUM_CONTAINER="${VIVARIUM_CONTAINER:-script}" ZOO_LOG_DIR="${ZOO_LOG
 case "$*" in
   "" | "zkServer.sh start-foreground") exec "$deploy/zkServer.sh" start-foreground ;;
 esac
-node "$deploy/../dist/cli/container-draft.js" "$1"
+node --disable-sigusr1 "$deploy/../dist/cli/container-draft.js" "$1"
 exec "$@"

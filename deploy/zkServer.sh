@@ -37,8 +37,8 @@ done
 
 main=$(dirname "$(readlink -f "$0")")/../dist/cli/main.js
 case "${1:-}" in
-  status) exec node "$main" status -- "$file" ;;
-  start-foreground) exec node "$main" serve -- "$file" ;;
+  status) exec node --disable-sigusr1 "$main" status -- "$file" ;;
+  start-foreground) exec node --disable-sigusr1 "$main" serve -- "$file" ;;
   version) exec node "$main" --version ;;
 esac
 echo "Usage: $0 [--config <conf-dir>] {start-foreground|status|version} [zoo.cfg]" >&2

@@ -77,7 +77,7 @@ class Helper {
     if (program === undefined)
       throw new Error("a bundle does not contain it; install the packages vivarium-client and koffi beside the bundle");
     this.#child = fork(program, {
-      execArgv: [],
+      execArgv: ["--disable-sigusr1"],
       serialization: "advanced",
       // Inheriting a pipe makes it blocking for this process too, and with 2>&1 that is the log.
       stdio: ["ignore", "ignore", "pipe", "ipc"],

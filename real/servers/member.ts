@@ -57,7 +57,8 @@ export class Member {
     const log = fs.openSync(logFile, "a");
     // Detached, so that Ctrl-C reaches only the parent, which then stops the servers.
     const hasChannel = this.#events.channelOpened !== undefined;
-    const child = spawn(process.execPath, [...withoutScriptOptions(process.execArgv), ...this.#command], {
+    const flags = ["--disable-sigusr1", ...withoutScriptOptions(process.execArgv)];
+    const child = spawn(process.execPath, [...flags, ...this.#command], {
       stdio: ["ignore", log, "pipe", "ipc", ...(hasChannel ? (["pipe"] as const) : [])],
       detached: true,
       windowsHide: true,
