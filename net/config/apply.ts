@@ -7,6 +7,7 @@ import { editDistance } from "../../core/base/edit-distance.ts";
 import type { Findings } from "./findings.ts";
 import { CONFIG_KEYS } from "./keys.ts";
 import type { Property } from "./properties.ts";
+import { PROTECTIONS } from "./protections.ts";
 import type { ConfigDraft, KeyRow } from "./rows.ts";
 import { isFileKey, isFlagOnlyKey, withoutPrefix } from "./system-properties.ts";
 import { flag } from "./values.ts";
@@ -81,7 +82,7 @@ export function applyProperty(draft: ConfigDraft, property: Property, place: str
   const fatal = SECURITY.test(key) ? value !== "" : isFileKey(key) && !isIgnoredByApache(property) && !row.optional;
   if (fatal || fromProgram) return findings.add("error", `${place}: ${problem}`);
   // Java's Boolean.parseBoolean takes anything but "true" for false. A mistyped "true" must not end a protection.
-  const asFalse = row.kind === flag.name && !SECURITY.test(key) && key !== "emptyStartNeedsAllVoters";
+  const asFalse = row.kind === flag.name && !SECURITY.test(key) && PROTECTIONS.get(key)?.protectsWhen !== true;
   if (asFalse) row.apply(draft, "false", key);
   const effect = asFalse ? "read as false" : `default: ${row.byDefault || "none"}`;
   findings.add("strict", `${place}: ${problem} (${effect})`);

@@ -11,6 +11,8 @@ import { Findings } from "./findings.ts";
 import { reportIdleKeys } from "./idle-keys.ts";
 import { whyDataIsElsewhere } from "./latin1-directory.ts";
 import { misreadLine } from "./member-lines.ts";
+import { reportMistypedProtections } from "./mistyped-protections.ts";
+import type { MisspeltVariable } from "./mistyped-protections.ts";
 import { ADMIN_DEFAULTS } from "./monitoring-keys.ts";
 import type { AdminSettings } from "./monitoring-keys.ts";
 import { readTextFile } from "../system/read-file.ts";
@@ -94,6 +96,7 @@ export interface Variables {
   readonly lines: ReadonlyMap<string, { readonly variable?: string }>;
   /** In place of the flags in the environment. */
   readonly flags: readonly Property[];
+  readonly misspelt: readonly MisspeltVariable[];
 }
 
 const KEYS_MAX = 2000;
@@ -210,6 +213,8 @@ function configure(
     const problem = misreadLine(line, inEnsemble);
     if (problem !== undefined) findings.add("warning", `${place(line)}: ${problem}`);
   }
+  const sources = { written, flags, variables: variables?.misspelt ?? [], place };
+  reportMistypedProtections({ ...draft, isMember: inEnsemble }, sources, newDraft(), findings);
   const built = finish(draft, membership, report);
   // After an error the draft is incomplete.
   if (findings.messages("error").length === 0) reportIdleKeys(draft, built, [...written.keys()], where, findings);

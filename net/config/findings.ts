@@ -33,6 +33,15 @@ export class Findings {
       this.all[at] = { ...this.all[at]!, severity };
   }
 
+  /** Adds an error about the setting at `place`, in place of milder findings about it. An earlier error stays instead. */
+  refuse(place: string, problem: string): void {
+    const starts = [printable(`${place}: `), printable(`${place} has no effect`)];
+    const earlier = this.all.filter(({ message }) => starts.some((start) => message.startsWith(start)));
+    if (earlier.some(({ severity }) => severity === "error")) return;
+    for (const finding of earlier) this.all.splice(this.all.indexOf(finding), 1);
+    this.add("error", `${place}: ${problem}`);
+  }
+
   /** Records a {@link StartError} of `check` instead of throwing it. */
   attempt<T>(check: () => T): T | undefined {
     try {

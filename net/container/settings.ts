@@ -1,11 +1,13 @@
 /** Turns a container's environment into lines of zoo.cfg, a server id and `-D` flags, and reports what it leaves out. */
 import type { Findings } from "../config/findings.ts";
+import type { MisspeltVariable } from "../config/mistyped-protections.ts";
 import { parseProperties } from "../config/properties.ts";
 import type { Property } from "../config/properties.ts";
 import { readValueFile } from "../system/read-file.ts";
 import { isFileKey, systemProperties, withoutPrefix } from "../config/system-properties.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { chooseImage } from "./image.ts";
+import { misspeltVariables } from "./misspelt-variables.ts";
 import type { Mounts } from "./mounts.ts";
 import {
   booleanOf,
@@ -35,6 +37,7 @@ export interface ContainerSettings {
   readonly lines: ReadonlyMap<string, Setting>;
   /** The `-D` flags of all variables. */
   readonly flags: readonly Property[];
+  readonly misspelt: readonly MisspeltVariable[];
   readonly id: Setting | undefined;
 }
 
@@ -129,7 +132,7 @@ export function readSettings(env: Environment, findings: Findings, mounts: Mount
         "remove the variables of the image that you do not use",
     );
   }
-  return { image, given, lines, flags, id };
+  return { image, given, lines, flags, misspelt: misspeltVariables(given, findings), id };
 }
 
 function givenVariables(env: Environment, findings: Findings): Map<string, string> {

@@ -199,7 +199,7 @@ test("the error for an invalid value names the file, the line and the key", () =
   );
   expect(complaint("tickTime=0")).toMatch(/^zoo\.cfg:1: tickTime: "0" is not/);
   expect(complaint("clientPort=70000")).toMatch(/^zoo\.cfg:1: clientPort: "70000" is not a port from 0 to 65535/);
-  expect(complaint("digest.enabled=yes")).toMatch(/is not true or false \(read as false\)$/);
+  expect(complaint("closeSessionTxn.enabled=yes")).toMatch(/is not true or false \(read as false\)$/);
   expect(complaint("emptyStartNeedsAllVoters=yes")).toMatch(/\(default: true\)/);
   expect(complaint("dataDir=\\u12")).toMatch(
     /^zoo\.cfg:1: \\u is not followed by four hexadecimal digits; in a path, write \//,

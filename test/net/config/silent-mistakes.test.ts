@@ -123,7 +123,7 @@ test.each([
 });
 
 test("idle keys: a misspelt key in a family that is otherwise ignored gets a warning", () => {
-  expect(warningsOf(...THREE, "quorum.auth.enableSASL=true")).toContain("did you mean quorum.auth.enableSasl?");
+  expect(warningsOf(...THREE, "quorum.auth.enableSASL=false")).toContain("did you mean quorum.auth.enableSasl?");
 });
 
 test("emptyStartNeedsAllVoters: a standalone server, and recoverFromBestCopy, make it idle", () => {

@@ -371,7 +371,7 @@ describe("an admin setting that has no effect", () => {
     [["admin.needClientAuth=true"], "admin.needClientAuth: has no effect on plain HTTP"],
     [["admin.needClientAuth=true", "admin.portUnification=true"], "admin.needClientAuth: admin.portUnification also"],
     [["admin.forceHttps=true", "admin.portUnification=true"], "admin.portUnification: has no effect"],
-    [["admin.restore.enable=false"], "admin.restore.enable: unknown key; did you mean admin.restore.enabled?"],
+    [["admin.restore.enable=true"], "admin.restore.enable: unknown key; did you mean admin.restore.enabled?"],
     [["admin.allowedHosts=proxy:443"], 'admin.allowedHosts: "proxy:443" is not a comma-separated list of host names'],
     [["admin.allowedHosts=*"], 'admin.allowedHosts: "*" is not'],
     [["admin.memberPages=1=javascript:x"], 'admin.memberPages: "1=javascript:x" is not'],

@@ -62,7 +62,7 @@ test.each([
   ["error", "trustStore.location: is missing", ["httpsPort=0", KEY]],
   ["error", "no such file", ["httpsPort=0", `${KEY}.absent`, TRUST]],
   ["strict", "served without HTTPS", ["httpsport=0", "httpPort=0", KEY]],
-  ["warning", "did you mean metricsProvider.httpsPort?", ["httpsport=0", "httpPort=0"]],
+  ["error", "did you mean metricsProvider.httpsPort?", ["httpsport=0", "httpPort=0"]],
   ["warning", "without a certificate too", ["httpsPort=0", "httpPort=0", KEY, TRUST]],
   ["warning", "it needs metricsProvider.httpsPort", ["httpPort=0", KEY]],
 ])("doctor reports: %s %s", async (severity, part, keys) => {
