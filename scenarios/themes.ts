@@ -1,4 +1,5 @@
 /** The named scenarios by topic, in the order of `vivarium scenarios`. */
+import { ADMISSION } from "./admission.ts";
 import { DEAD_SESSIONS } from "./dead-sessions.ts";
 import { DEPOSED_LEADERS } from "./deposed-leaders.ts";
 import { DISKS } from "./disks.ts";
@@ -31,6 +32,7 @@ export const THEMES: readonly Theme[] = [
   { title: "Diverging histories", scenarios: HISTORIES },
   { title: "Reconfiguration", scenarios: RECONFIGURATION },
   { title: "Leader loss during reconfiguration", scenarios: RECONFIGURATION_FAILOVER },
+  { title: "Admission of members", scenarios: ADMISSION },
   { title: "Power loss", scenarios: STORAGE },
   { title: "Disks", scenarios: DISKS },
   { title: "Restores", scenarios: RESTORES },

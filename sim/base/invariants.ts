@@ -60,6 +60,10 @@ const TABLE = {
     "epochs need a quorum",
     "An epoch is adopted only after a quorum accepted it, and established only after a quorum adopted it.",
   ],
+  Q4: [
+    "only members join",
+    "A server at an address that no member lists gets no epoch and no data, and its votes and configuration count nowhere.",
+  ],
   D1: [
     "committed writes survive",
     "A committed transaction is in every later leader's history, and always durable on a quorum.",

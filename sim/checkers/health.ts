@@ -85,7 +85,9 @@ export class Health implements Observer {
   onFault(fault: Fault): void {
     const from = this.#now();
     if (fault.kind === "heal") for (const one of this.#affected) one.to = Math.min(one.to, from);
-    else this.#affected.push({ from, to: from + lastsOf(fault) * MICROS_PER_MILLI, affects: affectedBy(fault) });
+    // A stray server excuses nothing.
+    else if (fault.kind !== "stray")
+      this.#affected.push({ from, to: from + lastsOf(fault) * MICROS_PER_MILLI, affects: affectedBy(fault) });
   }
 }
 

@@ -10,6 +10,8 @@ import type { Observer } from "../faults/fact-listener.ts";
 
 export class Voters implements Observer {
   current: Electorate;
+  /** The hosts of the current configuration, with its observers. Undefined until a reconfig has committed. */
+  members: readonly string[] | undefined;
   #version = 0;
   readonly #payloadOf: (zxid: number) => Uint8Array | undefined;
 
@@ -27,6 +29,7 @@ export class Voters implements Observer {
     if (next === undefined) return;
     this.#version = version;
     this.current = next;
+    this.members = Array.from(configInTxn(payload!)!.members.keys(), nameOf);
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * Generates a run in which members lose their leader while their clients are busy. Each member has a client with watches,
  * and with writes and syncs in flight. Another client abandons a connection whose last write arrives only after the election.
+ * A stray server may call meanwhile.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
@@ -65,6 +66,8 @@ export function drawElection(seed: number, options: DrawOptions): DenseRun | und
   });
   const faults = [delayed, ...trouble(members, prng)];
   if (faults.some(({ fault }) => options.only?.includes(fault.kind) === false)) return undefined;
+  if (settings.ensemble.verifyMembers === true && options.only?.includes("stray") !== false)
+    faults.push(...drawStrays(prng.fork("strays"), all));
   return { scenario: { ...base, clients, faults }, pace: { faults: prng.below(2), from: LOST_AT, until: CALM_AT } };
 }
 
@@ -100,6 +103,14 @@ function followerReturns({ leader, followers }: Members, prng: Prng): ScheduledF
     faultAt(LOST_AT - 10, { kind: "slow", from: leader, to: from, by: 10, lasts: 10 }),
     faultAt(LOST_AT, { kind: "cut", from, to: leader, how: "reset" }),
   ];
+}
+
+/** In half of the runs a stray server calls, with the id of a member that runs, of the lost leader, or of none. */
+function drawStrays(prng: Prng, servers: readonly string[]): ScheduledFault[] {
+  if (prng.chance(1, 2)) return [];
+  const [id, hasKey] = [1 + prng.below(servers.length + 1), prng.chance(1, 2)];
+  const at = LOST_AT + pick(prng, [-50, -1, 1]);
+  return [faultAt(at, { kind: "stray", host: "servers", id, hasKey, lasts: CALM_AT - at })];
 }
 
 function crashOf(host: string): ScheduledFault["fault"] {

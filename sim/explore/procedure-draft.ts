@@ -13,11 +13,11 @@ export const PROCEDURE_FROM: Millis = 400;
 /** Delays between two starts: from none to more than an election takes. */
 const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];
 
-/** The settings that decide what an operator has to do: no wait of empty voters, a real server's, and the production guide's. */
+/** The settings that decide what an operator has to do: no wait of empty voters and no check of callers, a real server's, and the production guide's. */
 export const SAMPLES = {
   none: { config: {}, ensemble: {} },
-  defaults: { config: {}, ensemble: { emptyStartNeedsAllVoters: true } },
-  production: { config: { dbAutocreate: false }, ensemble: { emptyStartNeedsAllVoters: true } },
+  defaults: { config: {}, ensemble: { emptyStartNeedsAllVoters: true, verifyMembers: true } },
+  production: { config: { dbAutocreate: false }, ensemble: { emptyStartNeedsAllVoters: true, verifyMembers: true } },
 } as const;
 
 export class ProcedureDraft {
@@ -127,11 +127,11 @@ export class ProcedureDraft {
     this.add({ op: "reconfig", servers });
     this.awaitLeader(servers, { keeps: "all" });
   }
-  /** Each new server's zoo.cfg lists the current members and itself. */
+  /** Each new server's zoo.cfg lists the current members and itself. With `verifyMembers`, it joins only with the reconfig. */
   growByReconfig(members: Servers, added: Servers): void {
     for (const server of added) this.configure([server], [...members, server]);
     this.startInAnyOrder(added);
-    this.awaitLeader([...members, ...added]);
+    if (this.sample === "none") this.awaitLeader([...members, ...added]);
     this.reconfig([...members, ...added]);
   }
 

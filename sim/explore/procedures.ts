@@ -261,12 +261,14 @@ function resizeRolling(draft: ProcedureDraft, before: readonly string[], servers
   for (const changed of [...without(servers, before), ...without(before, servers)]) {
     const staying = without(members, [changed]);
     members = servers.includes(changed) ? [...staying, changed] : staying;
+    const isListedFirst = members !== staying && draft.sample !== "none" && staying.length > 1 && !draft.rarely(3);
+    if (isListedFirst) addAsObserver(draft, staying, changed);
     if (members === staying) draft.empty([changed]);
     else {
       draft.configure([changed], members);
       if (staying.length === 1) draft.initialize([changed]);
       draft.add({ op: "start", servers: [changed] });
-      if (staying.length > 1) draft.awaitLeader(members);
+      if (staying.length > 1 && (isListedFirst || draft.sample === "none")) draft.awaitLeader(members);
     }
     for (const server of draft.shuffled(staying)) {
       draft.stop([server]);
@@ -276,6 +278,21 @@ function resizeRolling(draft: ProcedureDraft, before: readonly string[], servers
     draft.awaitLeader(members, { keeps: "all" });
   }
   return { servers };
+}
+
+/** Members that verify their callers list a new server before it starts. It is stopped again for its promotion. */
+function addAsObserver(draft: ProcedureDraft, staying: readonly string[], added: string): void {
+  const members = [...staying, added];
+  draft.observers = [added];
+  for (const server of draft.shuffled(staying)) {
+    draft.stop([server]);
+    draft.configure([server], members);
+    draft.start([server], staying);
+  }
+  draft.configure([added], members);
+  draft.start([added], members);
+  draft.stop([added]);
+  draft.observers = [];
 }
 
 /** Goes from 1, 3 or 5 members to another of these sizes by reconfig, or back to the first zoo.cfg. */

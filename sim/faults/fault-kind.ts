@@ -6,6 +6,7 @@ import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { SimHost } from "../world/host/host.ts";
 import type { Network } from "../world/network/network.ts";
+import type { HostOptionsInput } from "../world/world.ts";
 import type { Schema } from "../base/schema.ts";
 import type { When } from "./when.ts";
 import { pick } from "../base/random.ts";
@@ -41,6 +42,8 @@ export interface FaultWorld extends AnyWorld {
   readonly network: Network;
   host(name: string): SimHost;
   hosts(): Iterable<SimHost>;
+  /** @internal */
+  addHost(options: HostOptionsInput): SimHost;
   /** The hosts of the faults that a heal would end or cancel now. */
   healable(): readonly string[];
 }

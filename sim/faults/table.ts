@@ -31,6 +31,7 @@ import { type SlowProcess, slowProcess } from "./kinds/slow-process.ts";
 import { type SlowReader, slowReader } from "./kinds/slow-reader.ts";
 import { type StepWall, stepWall } from "./kinds/step-wall.ts";
 import { type Stop, stop } from "./kinds/stop.ts";
+import { type Stray, stray } from "./kinds/stray.ts";
 import { type Twin, twin } from "./kinds/twin.ts";
 import type { Schema } from "../base/schema.ts";
 import { chosenFrom, exactly } from "../base/schema.ts";
@@ -68,6 +69,7 @@ export type Fault =
   | SlowReader
   | StepWall
   | Stop
+  | Stray
   | Twin;
 
 /** A fault and its trigger. */
@@ -84,7 +86,7 @@ const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K
   crash, stop, pause, slowProcess, moveAddress, twin,
   partition, block, cut, refuse, slow, narrow, slowReader, garble,
   slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk,
-  stepWall, drift, heal, cutFrame, late, lossy, removeFiles,
+  stepWall, drift, heal, cutFrame, late, lossy, removeFiles, stray,
 };
 
 /** Every kind of fault, with its schema and an example, in the order of docs/reference/faults.md. */

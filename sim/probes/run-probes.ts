@@ -50,13 +50,13 @@ export class Probes implements ProbeRunner {
     this.#report = report;
   }
 
-  runClients(ensemble: Ensemble): void {
+  runClients(ensemble: Ensemble, listed: readonly string[]): void {
     const { world, roles } = ensemble;
     const scenario = this.#scenario;
     if (scenario.probes === undefined) return;
     const host = (this.#host = new ProbeHost(world));
     const config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...scenario.config };
-    const names = serversForClients(scenario, ensemble);
+    const names = serversForClients(scenario, ensemble, listed);
     for (const [i, name] of scenario.probes.entries()) {
       if (isConformance(name) || isTooSlowForProbes(scenario)) continue;
       const prng = world.fork(`probe ${name}`);
@@ -104,8 +104,7 @@ export class Probes implements ProbeRunner {
 }
 
 /** A learner takes the place of a leader that serves no clients, so that a seed's other choices stay the same. */
-function serversForClients(scenario: Scenario, ensemble: Ensemble): readonly string[] {
-  const { names } = ensemble;
+function serversForClients(scenario: Scenario, ensemble: Ensemble, names: readonly string[]): readonly string[] {
   if (scenario.ensemble.leaderServes !== false) return names;
   const leader = ensemble.leader();
   const learner = names.find((name) => name !== leader);

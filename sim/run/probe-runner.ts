@@ -20,7 +20,7 @@ export interface ProbeRunner {
   readonly count: number;
   readonly conformance: readonly ProbeStart[];
   /** Runs the client probes beside the scenario's clients, with the scenario's settings. */
-  runClients(ensemble: Ensemble): void;
+  runClients(ensemble: Ensemble, servers: readonly string[]): void;
   /** Must be last in a run: conformance probes end the scenario's clients and restart the servers. */
   runConformance(ensemble: Ensemble, truth: DiskTruth): void;
 }

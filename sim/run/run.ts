@@ -219,6 +219,17 @@ export class Run implements CheckedRun {
     return delayLeft > limit / 2 ? delayLeft + limit : limit;
   }
 
+  /** The servers that must serve. With `verifyMembers`, a leader need not admit one that a reconfig has removed. */
+  get listed(): readonly string[] {
+    const { names } = this.ensemble;
+    const members = this.kind === "ensemble" && this.scenario.ensemble.verifyMembers && this.checkers.voters.members;
+    return members ? names.filter((name) => members.includes(name)) : names;
+  }
+
+  isUnited(): boolean {
+    return this.ensemble.united(this.listed);
+  }
+
   isServed(): boolean {
     return this.admin.isIdle && this.clients.every((client) => client.settled);
   }

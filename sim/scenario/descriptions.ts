@@ -26,8 +26,8 @@ const SCENARIO: Keys<keyof Scenario | "failure" | "mutants"> = {
   ],
   config: ["Server settings, such as `tickTime`. The error for an unknown name lists the valid ones."],
   ensemble: [
-    "Replication settings, such as `syncLimit`. Unlike on a real server, `emptyStartNeedsAllVoters` is false by",
-    "default. Without `commitRecordInterval`, the file `lastCommitted` takes no time to write, and no trigger or",
+    "Replication settings, such as `syncLimit`. Unlike on a real server, `emptyStartNeedsAllVoters` and",
+    "`verifyMembers` are false by default. Without `commitRecordInterval`, the file `lastCommitted` takes no time to write, and no trigger or",
     "`diskError` applies to it. With `logsMoves` set to false, a resumed session takes no zxid and every election",
     "disconnects the clients, as on Apache.",
   ],

@@ -13,6 +13,7 @@ import { formatPacket } from "./quorum-packet-format.ts";
 import { ClientDecoder } from "./client-decoder.ts";
 import type { Tappable, TappedEnd } from "./tap.ts";
 import { isInitiator, serverAt } from "./tap.ts";
+import { ASKER } from "../../core/protocol/admission-messages.ts";
 import { ElectionDecoder, QuorumDecoder } from "./peer-decoders.ts";
 import type { ElectionMessages } from "./peer-decoders.ts";
 
@@ -104,10 +105,18 @@ export class PacketLog {
 const IGNORED: Decoder = { accept() {} };
 
 function electionDecoder(awaitsGreeting: boolean, emit: Emit): Decoder {
+  let isQuestion = false;
   const messages: ElectionMessages = {
-    greeting: (greeting) =>
-      emit(greeting === "malformed" ? "a greeting that is malformed" : `greeting of ${greeting.id}`),
-    notification: (n) => emit(n === undefined ? "a notification that cannot be read" : formatNotification(n)),
+    greeting(greeting) {
+      if (greeting === "malformed") return emit("a greeting that is malformed");
+      isQuestion = greeting.id !== "anonymous" && greeting.id >= ASKER;
+      emit(isQuestion ? "asks whether the receiver has called" : `greeting of ${greeting.id}`);
+    },
+    verdict: ({ cause }) => emit(cause === undefined ? "the call is confirmed" : `the call is refused as ${cause}`),
+    notification(n) {
+      if (n === undefined) emit("a notification that cannot be read");
+      else emit(isQuestion ? "asks who leads" : formatNotification(n));
+    },
   };
   return new ElectionDecoder(messages, awaitsGreeting);
 }

@@ -1,6 +1,8 @@
 /** Passively decode one direction of a connection between two servers. Malformed bytes end the decoding. */
 import { FrameBuffer } from "../../core/jute/frames.ts";
 import { Reader } from "../../core/jute/reader.ts";
+import type { Verdict } from "../../core/protocol/admission-messages.ts";
+import { readVerdict } from "../../core/protocol/admission-messages.ts";
 import type { Greeting, Notification } from "../../core/protocol/election-messages.ts";
 import { readGreeting, readNotification } from "../../core/protocol/election-messages.ts";
 import { PacketStream, PacketType } from "../../core/protocol/quorum-packets.ts";
@@ -12,6 +14,7 @@ const SIGNATURE: Uint8Array = Uint8Array.from("\0\0\0\x0aBenWasHere", (letter) =
 
 export interface ElectionMessages {
   greeting?(greeting: Greeting | "malformed"): void;
+  verdict?(verdict: Verdict): void;
   /** Undefined if it cannot be read. */
   notification(notification: Notification | undefined): void;
 }
@@ -40,8 +43,11 @@ export class ElectionDecoder {
     }
     const frames = this.#frames;
     frames.accept(afterAuthPackets(rest));
-    while (frames.next() === "frame")
-      this.#messages.notification(readNotification(frames.bytes, frames.start, frames.end));
+    while (frames.next() === "frame") {
+      const verdict = readVerdict(frames.bytes, frames.start, frames.end);
+      if (verdict !== undefined) this.#messages.verdict?.(verdict);
+      else this.#messages.notification(readNotification(frames.bytes, frames.start, frames.end));
+    }
     frames.keep();
   }
 }

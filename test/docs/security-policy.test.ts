@@ -121,7 +121,10 @@ const TESTS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   "CVE-2019-0201": {
     "test/core/server/error-order.test.ts": ["getACL shows a password's hash only with the ADMIN permission"],
   },
-  "CVE-2018-8012": { "test/core/server/sasl.slow.test.ts": ["cannot join, and does not disrupt the ensemble"] },
+  "CVE-2018-8012": {
+    "test/core/election/admission.test.ts": ["is refused with the id %i of a member that %s"],
+    "test/core/server/sasl.slow.test.ts": ["cannot join, and does not disrupt the ensemble"],
+  },
   "CVE-2017-5637": { "test/core/server/turns.slow.test.ts": ["is built over several event loop turns"] },
   "CVE-2016-5017": {},
 };

@@ -57,4 +57,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     "false",
   ),
   "reconfig-arrives-by-snap": patch("Q2", "core/server/membership.js", "if («counts»)", "false"),
+  "stray-server-asks-to-follow": patch("Q4", "core/zab/leader/callers.js", "!admission.isOn", "true"),
+  "stray-server-votes": patch(
+    "Q4",
+    "core/election/links.js",
+    'outcome.cause === undefined || outcome.cause === "unlisted"',
+    "true",
+  ),
 };

@@ -4,6 +4,7 @@
  * it is the first on its connection, or leaves in the event in which its sender's role changes. It is then not compared
  * with the sender's present state.
  */
+import { ASKER } from "../../../core/protocol/admission-messages.ts";
 import type { Notification } from "../../../core/protocol/election-messages.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
 import type { Micros } from "../../base/time.ts";
@@ -21,15 +22,21 @@ import { finding } from "../../base/finding.ts";
 export function electionSteps(steps: ZabSteps, server: Server, to: Server, hasDialled: boolean): ElectionDecoder {
   const { name } = server;
   let firstAt: Micros | undefined;
+  let isQuestion = false;
   return new ElectionDecoder(
     {
       greeting(sent) {
-        const isOwn = sent !== "malformed" && sent.id !== "anonymous" && steps.nameOf(sent.id, name) === name;
+        const id = sent === "malformed" || sent.id === "anonymous" ? undefined : sent.id;
+        isQuestion = id !== undefined && id >= ASKER;
+        const isOwn = id !== undefined && steps.nameOf(id % ASKER, name) === name;
         if (!isOwn) steps.wrongField(name, finding`greets ${{ host: to.name }}`, "a greeting has its sender's id");
       },
       notification(n) {
         if (n === undefined)
           return steps.wrongField(name, finding`notifies ${{ host: to.name }}`, "a notification can be read");
+        if (isQuestion && n.leader >= 0)
+          return steps.wrongField(name, finding`asks ${{ host: to.name }}`, "a question has no vote");
+        if (isQuestion) return;
         const now = steps.setup.now();
         // A message waits for its connection, and leaves at the end of an event in which the role may have changed.
         const mayBeOld = now === (firstAt ??= now) || now === steps.changedAt.get(name);

@@ -2,6 +2,7 @@ import * as v from "valibot";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { exactly } from "../../base/schema.ts";
 import { anyOf, known } from "../effects.ts";
+import { healStrays } from "./stray.ts";
 
 /**
  * Ends all active faults, and cancels those that wait for a trigger. Crashed hosts stay down.
@@ -24,6 +25,7 @@ export const heal: RealFaultKind<Heal> = {
     world.network.heal();
     world.disarm();
     for (const host of world.hosts()) host.heal();
+    healStrays(world);
   },
   effect: (world) => anyOf(world.healable().map((host) => known(true, host))),
   withoutEffect: "no fault was active, and a heal starts no host",

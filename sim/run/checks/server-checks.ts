@@ -10,8 +10,10 @@ import { Fallbacks } from "../../checkers/fallbacks.ts";
 import { Holds } from "../../checkers/holds.ts";
 import { CLOSING_LIMITS, Load } from "../../checkers/load.ts";
 import { Reasons } from "../../checkers/reasons.ts";
+import { Strays } from "../../checkers/strays.ts";
 import { loadDelayOf } from "../../scenario/bounds.ts";
 import type { Check, CheckedRun } from "./check.ts";
+import { observing } from "./check.ts";
 import { referenceOf } from "./reference.ts";
 
 export function deadSessions(run: CheckedRun): Check {
@@ -90,6 +92,10 @@ export function holds({ world, processes, checkers, crossings, report }: Checked
     report,
   });
   return { observers: [checker], inspector: checker, premises: () => ({ S2: checker.held, L13: checker.premises }) };
+}
+
+export function strays({ world, report }: CheckedRun): Check {
+  return observing(new Strays(world.network, report));
 }
 
 export function busyWaiting({ ensemble, report }: CheckedRun): Check {

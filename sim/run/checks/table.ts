@@ -25,6 +25,7 @@ export const CHECKERS: readonly Row[] = [
   { create: disk.removals },
   { create: disk.snapshotPace },
   { create: disk.durability },
+  { create: server.strays, skips: { standalone: NO_QUORUM } },
   { create: history.consensus, skips: { standalone: NO_QUORUM, procedure: SEVERAL_HISTORIES } },
   {
     create: history.standaloneLog,

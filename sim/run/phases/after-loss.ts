@@ -12,7 +12,7 @@ export function checkAgreementAfterLoss(run: Run): void {
   if (checkers.losses.losingCommits.size === 0) return;
   const treeOf = (host: string): DataTree => run.databaseOf(host)!.tree;
   // An observer that was absent may have the data that an empty start has given up, and then waits for an operator.
-  const servers = ensemble.united() ? ensemble.names : checkers.voters.current.voters;
+  const servers = run.isUnited() ? run.listed : checkers.voters.current.voters;
   const [first = "", ...others] = servers;
   const haveConverged = (): boolean =>
     ensemble.united(servers) && others.every((host) => treeOf(host).shownZxid === treeOf(first).shownZxid);

@@ -51,8 +51,7 @@ export function checkAftermath(run: Run, serveAll: () => void): void {
     if (repeated.length > 0) visitServer(run, i, clients[i]!.server);
   }
   const leader = scenario.ensemble.leaderServes === false ? ensemble.leader() : undefined;
-  for (const [k, server] of ensemble.names.entries())
-    if (server !== leader) visitServer(run, k % clients.length, server);
+  for (const [k, server] of run.listed.entries()) if (server !== leader) visitServer(run, k % clients.length, server);
   serveAll();
   for (const [i, client] of clients.entries()) {
     client.setProgram(new Script([{ at: 0, op: "reconnect", to: client.server }]));

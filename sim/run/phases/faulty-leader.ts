@@ -13,7 +13,7 @@ export function failLeader(run: Run): void {
   const { seed } = run.scenario;
   const trouble = run.scenario.trouble && currentTroubleName(run.scenario.trouble);
   const electorate = run.checkers.voters.current;
-  const { names } = run.ensemble;
+  const names = run.listed;
   const leader = run.ensemble.leader();
   if (trouble === undefined || run.isOver || leader === undefined) return;
   const prng = run.world.fork("trouble");
@@ -47,5 +47,5 @@ export function failLeader(run: Run): void {
   // Requests that a slow disk has queued stay slow.
   const within = faulty.length * recoveryLimit + 3 * TROUBLE_DELAY;
   const all = finding`${{ hosts: faulty }} healed, but the servers do not all follow one leader`;
-  run.expect("L1", all, within, () => run.ensemble.united());
+  run.expect("L1", all, within, () => run.isUnited());
 }

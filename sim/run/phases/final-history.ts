@@ -18,7 +18,7 @@ export function checkFinalHistory(run: Run): void {
 
 /** If the ensemble stalled, the history up to its last commit is still checked: it may show why. */
 function checkWholeRun(run: Run, hasStalled: boolean): void {
-  const first = run.databaseOf(run.ensemble.names[0]!);
+  const first = run.databaseOf(run.listed[0]!);
   const zxid = hasStalled ? run.checkers.commits.newest : first!.tree.lastProcessedZxid;
   const committed = committedUpTo(zxid, run);
   if (committed !== undefined) checkChain(run, committed, !hasStalled);
@@ -43,5 +43,5 @@ function checkChain(run: Run, committed: Committed, compare: boolean): void {
   if (!compare) return void run.unchecked.push("the final state of an ensemble that has stalled");
   const reapingSince = terms.leaders.get(epochs.newest)?.since ?? Infinity;
   const databaseOf = (name: string): ServerDatabase => run.databaseOf(name)!;
-  checkState({ scenario, ensemble, committed, model, databaseOf, reapingSince }, report);
+  checkState({ scenario, ensemble, servers: run.listed, committed, model, databaseOf, reapingSince }, report);
 }

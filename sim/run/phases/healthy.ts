@@ -17,11 +17,11 @@ const IDLE_UNTIL: Millis = 30_000;
 export function stayHealthy(run: Run): void {
   // Without the `service` phase, which waits for a fault's aftereffects, one may still occur.
   if (!run.has("service")) return;
-  const { names, roles } = run.ensemble;
+  const [names, { roles }] = [run.listed, run.ensemble];
   const before = names.map((name) => roles.of(name));
   const healthySince = run.world.now;
   if (!run.isOver && run.has("aftermath")) checkAftermath(run, () => serveAgain(run));
-  if (!run.isOver) run.probes.runClients(run.ensemble);
+  if (!run.isOver) run.probes.runClients(run.ensemble, names);
   const expired = run.clients.map((client) => client.expired);
   if (run.has("expiry")) expireSession(run);
   else if (run.has("idle")) stayIdle(run);

@@ -25,9 +25,7 @@ export function awaitAftereffects(run: Run): void {
 /** Every client writes and reads. */
 export function serveClients(run: Run): void {
   const recoveryLimit = run.limitAfterDelays;
-  run.expect("L1", finding`a server with a half-open connection does not rejoin`, recoveryLimit, () =>
-    run.ensemble.united(),
-  );
+  run.expect("L1", finding`a server with a half-open connection does not rejoin`, recoveryLimit, () => run.isUnited());
   const all = run.clients.map((_, i) => i);
   const within = serviceLimitOf(run.scenario, recoveryLimit);
   // The first attempt may only find a connection broken, or a session moved by an earlier connect request.
@@ -70,7 +68,7 @@ export function notifyWatchers(run: Run): void {
 /** A learner pauses during its synchronization. The clients of other servers are still served (ZOOKEEPER-2201). */
 export function pauseLearner(run: Run): void {
   const { recoveryLimit } = run;
-  const { world, names } = run.ensemble;
+  const { world, listed: names } = run;
   const leader = run.ensemble.leader();
   if (run.isOver || leader === undefined) return;
   const clientsAt = (server: string): number => run.clients.filter((client) => client.server === server).length;
@@ -94,7 +92,7 @@ export function pauseLearner(run: Run): void {
       "L1",
       finding`${{ host: late }} does not rejoin`,
       serviceLimitOf(run.scenario, recoveryLimit),
-      () => run.ensemble.united() && run.isServed(),
+      () => run.isUnited() && run.isServed(),
     );
   const sides = run.clients.flatMap((_, i) => world.network.between(`client${i + 1}`, late));
   rejoin();

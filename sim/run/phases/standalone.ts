@@ -77,7 +77,7 @@ function checkService(run: Run): boolean {
     if (!serveAll(run) || refusedSince(retriedAt)) return fails("writes are refused although the disk has room");
   }
   if (!run.isOver && scenario.phases?.includes("aftermath") === true) stayHealthy(run);
-  if (!run.isOver) run.probes.runClients(ensemble);
+  if (!run.isOver) run.probes.runClients(ensemble, ensemble.names);
   run.checkIdle(healedAt);
   return true;
 }
@@ -124,7 +124,10 @@ function checkLiveState(run: Run): void {
   if (state === undefined) return void results.unchecked.push(UNCHECKED_RESULTS.ofRefusingServer);
   const model = log.modelAt(state.tree.lastProcessedZxid);
   const [committed, reapingSince] = [served.committed(), served.reapingSince()];
-  checkState({ scenario, ensemble, committed, model, databaseOf: () => state, reapingSince }, report);
+  checkState(
+    { scenario, ensemble, servers: ensemble.names, committed, model, databaseOf: () => state, reapingSince },
+    report,
+  );
 }
 
 function restart(run: Run): void {

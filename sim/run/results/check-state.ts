@@ -15,6 +15,8 @@ import type { Committed } from "./check-results.ts";
 export interface FinalState {
   readonly scenario: Scenario;
   readonly ensemble: Ensemble;
+  /** Those whose state is compared. */
+  readonly servers: readonly string[];
   readonly committed: Committed;
   /** The state after the committed txns. */
   readonly model: TreeModel;
@@ -37,7 +39,7 @@ export function checkState(state: FinalState, report: ReportViolation): void {
     slowness: slownessOf(scenario),
   };
   checkReaping(model, end, scenario.config, report);
-  for (const name of ensemble.names) {
+  for (const name of state.servers) {
     const { tree, sessions } = state.databaseOf(name);
     const difference = model.difference(tree, CONFIG_PATH) ?? model.sessionDifference(sessions.committed());
     if (difference !== undefined) report("D6", finding`at the end, on ${{ host: name }}, ${difference}`);

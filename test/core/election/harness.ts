@@ -81,7 +81,7 @@ export class Harness implements ElectionHost {
     this.zxid = (options.zxid ?? 0) as Zxid;
     this.epoch = options.epoch ?? 0;
     this.down = new Set(options.down);
-    this.ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...options.ensemble };
+    this.ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, verifyMembers: false, ...options.ensemble };
     this.view = new QuorumView(this.myId, options.config ?? configOf([1, 2, 3]), options.pending);
     Object.assign(this, options.host);
     this.#outbox = new Outbox({ ...NO_FACTS, log: this.log }, () => this.queued);

@@ -48,7 +48,13 @@ export class MemberBench extends ServerBench {
   /** Starts the member, or kills it and starts it again. */
   boot(ids = "1 2 3", more = {}, settings = {}, wrap = (peer) => peer): this {
     // The wait for all voters would hide every other reason why an empty member abstains.
-    const ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, emptyStartNeedsAllVoters: false, members: membersOf(ids), ...more };
+    const ensemble = {
+      ...DEFAULT_ENSEMBLE_CONFIG,
+      emptyStartNeedsAllVoters: false,
+      verifyMembers: false,
+      members: membersOf(ids),
+      ...more,
+    };
     const config = { ...this.config, serverId: 1, tickTime: 100, fourLetterWords: ["*"], ensemble, ...settings };
     this.#boot = () => wrap((this.member = new Peer(config, 1)));
     [this.#links, this.dials] = [new Map(), []];

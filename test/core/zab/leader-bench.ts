@@ -88,6 +88,7 @@ export class LeaderBench extends RoleBench {
     const members = configFrom(`${text}\nversion=0`);
     const ensemble = {
       ...DEFAULT_ENSEMBLE_CONFIG,
+      verifyMembers: false,
       members: text,
       initLimit: 10,
       syncLimit: 5,

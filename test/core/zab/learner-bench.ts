@@ -59,7 +59,14 @@ export class LearnerBench extends RoleBench {
       {
         myId: 1,
         members: membersWith(observer ? "observer" : "participant"),
-        ensemble: { ...DEFAULT_ENSEMBLE_CONFIG, members: MEMBERS, initLimit: 10, syncLimit: 5, ...ensemble },
+        ensemble: {
+          ...DEFAULT_ENSEMBLE_CONFIG,
+          verifyMembers: false,
+          members: MEMBERS,
+          initLimit: 10,
+          syncLimit: 5,
+          ...ensemble,
+        },
         config,
       },
     );

@@ -32,6 +32,7 @@ import { WatchTable } from "../../../core/watch/watch-table.ts";
 import type { CommittedLog } from "../../../core/zab/committed-log.ts";
 import { SessionPasswords } from "../../../core/zab/passwords.ts";
 import { Restore } from "../../../core/zab/restore.ts";
+import { Admission } from "../../../core/election/admission.ts";
 import type { Proposal, Role, RoleHost } from "../../../core/zab/role.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 
@@ -177,6 +178,11 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   }
 
   // RoleHost
+
+  get admission(): Admission {
+    return (this.#admission ??= new Admission(this));
+  }
+  #admission: Admission | undefined;
 
   get tree(): DataTree {
     return this.database.tree;

@@ -29,6 +29,9 @@ const SOURCES: Record<string, { file: string; text: string } | string> = {
   "Greeting.id": notification("a greeting has its sender's id"),
   "Greeting.addresses":
     "The receiver prefers its configuration, so a wrong address shows only as a server that cannot join (L1).",
+  "Verdict.cause LearnerInfo.key": rule("checkers/strays")("to a stray server"),
+  "Verdict.address": "A wrong one shows as a member that cannot join after a reconfig has moved its port (L1).",
+  "Denial.cause,address notAdmitted.zxid,data": "They only word a refusal for the log and the status.",
   "Notification.state": notification("LEADING if and only if"),
   "Notification.leader": election("names the leader of its role"),
   "Notification.zxid": election("a vote states the voter's own"),

@@ -13,7 +13,12 @@ import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../../sim/scenario/settin
 import { Site } from "../../net/site.ts";
 
 const ROWS = { ...SERVER_TABLE, ...ENSEMBLE_TABLE };
-const DEFAULTS = { ...DEFAULT_SERVER_CONFIG, ...DEFAULT_ENSEMBLE_CONFIG, emptyStartNeedsAllVoters: false };
+const DEFAULTS = {
+  ...DEFAULT_SERVER_CONFIG,
+  ...DEFAULT_ENSEMBLE_CONFIG,
+  emptyStartNeedsAllVoters: false,
+  verifyMembers: false,
+};
 const RUNS = ["random", "small", "dense", "standalone", "procedure"] as const;
 const flat = ({ config, ensemble }) => ({ ...config, ...ensemble });
 

@@ -19,6 +19,7 @@ const CASES = {
   pause: {},
   slowProcess: {},
   moveAddress: { idle: { down: 0, stale: 0 }, idleBeside: [GONE] },
+  stray: {},
   twin: { fields: { id: 2, lasts: 50 } },
   partition: { idle: { groups: [["leader"], ["servers"]] } },
   block: { idle: UNUSED_LINK },

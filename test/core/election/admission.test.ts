@@ -1,0 +1,254 @@
+/** Only members join an ensemble: docs/internals/admission.md. */
+import { describe, expect, test } from "vitest";
+import { Code } from "../../../core/protocol/codes.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { Peer } from "../../../core/server/peer/peer.ts";
+import { DerivedState } from "../../../sim/checkers/derived-state.ts";
+import { Ensemble, memberLine } from "../../../sim/ensemble/ensemble.ts";
+import { ProbeHost } from "../../../sim/probes/host.ts";
+
+const INIT_TIME = 2000;
+const lines = (...ids) => ids.map((id) => memberLine(id, true)).join("\n");
+
+/** `files` changes the settings of single hosts. Every member's derived state is audited after each of its events. */
+function deploy(servers, files = {}, config = {}) {
+  const logs = [];
+  const ensemble = new Ensemble({
+    seed: 1,
+    servers,
+    config: { skipAcl: true, ...config },
+    ensemble: { verifyMembers: true, standaloneEnabled: false, initLimit: INIT_TIME / 100 },
+    listeners: [{ onLog: (host, _level, message, fields) => logs.push({ host, message, ...fields }) }],
+    boot(own, seed, _run, host) {
+      const { serverId = own.serverId, ...changed } = files[host] ?? {};
+      const isStored = own.ensemble.members.includes("version=");
+      return new Peer({ ...own, serverId, ensemble: { ...own.ensemble, ...(!isStored && changed) } }, seed);
+    },
+  });
+  const derived = new DerivedState(ensemble.world, (_, what) => expect.unreachable(JSON.stringify(what)));
+  ensemble.world.inspectWith((host, event) => (derived.afterEvent(host, event), derived.auditAll()));
+  const probe = new ProbeHost(ensemble.world);
+  const status = (host) => ensemble.host(host).actor.monitor.status();
+  const serve = (...hosts) => {
+    ensemble.start(...hosts);
+    expect(ensemble.settle(10_000, hosts)).toBe(true);
+  };
+  return {
+    ensemble,
+    probe,
+    status,
+    serve,
+    logged: (host, text) => logs.filter((one) => one.host === host && one.message.includes(text)),
+  };
+}
+
+const listing = (ids, hosts = ids) =>
+  Object.fromEntries(hosts.map((id) => [`server${id}`, { members: lines(...ids) }]));
+const errorIn = (reply) => [reply.int(), reply.long(), reply.int()].at(-1);
+const hasData = (ensemble, host) => ensemble.host(host).actor.database.tree.lastProcessedZxid > 0;
+
+describe.each([
+  ["a key", true],
+  ["no key", false],
+])("a caller with %s", (_, verifyMembers) => {
+  test.each([1, 4])("gets no data if its id %i is not listed", (id) => {
+    const ids = [1, 2, 3, 4].filter((one) => one !== id);
+    const host = `server${id}`;
+    const { ensemble, probe, serve, status, logged } = deploy(4, { ...listing(ids), [host]: { verifyMembers } });
+    serve(...ids.map((one) => `server${one}`));
+    probe.connect(ensemble.leader()).handshake().call({ op: "create", path: "/a" });
+    ensemble.start(host);
+    probe.wait(5000);
+    expect(hasData(ensemble, host)).toBe(false);
+    expect(logged(ensemble.leader(), "refused a server")).toMatchObject([{ reason: `there is no line server.${id}` }]);
+    if (!verifyMembers) return;
+    expect(status(host).waiting).toMatchObject({ name: "notListed", reason: expect.stringContaining("reconfig -add") });
+    expect(logged(host, "does not admit")).toHaveLength(3);
+  });
+
+  test.each([
+    [1, "is stopped"],
+    [2, "is stopped"],
+    [2, "runs"],
+  ])("is refused with the id %i of a member that %s", (id, state) => {
+    const members = lines(1, 2, 3).replaceAll(`server${id}:`, "server4:");
+    const { ensemble, probe, serve, status } = deploy(4, {
+      ...listing([1, 2, 3]),
+      server4: { serverId: id, members, verifyMembers },
+    });
+    serve("server1", "server2", "server3");
+    const client = probe.connect("server3").handshake();
+    if (state === "is stopped") ensemble.crash(`server${id}`);
+    const roles = ensemble.roles.of(`server${id}`);
+    ensemble.start("server4");
+    probe.wait(1000);
+    client.call({ op: "create", path: "/a" });
+    expect(hasData(ensemble, "server4")).toBe(false);
+    expect(ensemble.roles.of(`server${id}`)).toBe(roles);
+    expect(status("server3").role.learners).toHaveLength(state === "runs" ? 2 : 1);
+    if (verifyMembers)
+      expect(status("server4").waiting).toMatchObject({
+        name: "notConfirmed",
+        reason: expect.stringContaining(`the line server.${id} has server${id}:3888`),
+      });
+  });
+});
+
+test.each([1, 2, 3])("member %i joins and leads without the check, and the others name its id", (id) => {
+  const { ensemble, probe, serve, status } = deploy(3, { [`server${id}`]: { verifyMembers: false } });
+  serve("server1", "server2", "server3");
+  for (const down of ensemble.names) {
+    ensemble.crash(down);
+    expect(
+      ensemble.settle(
+        2000,
+        ensemble.names.filter((name) => name !== down),
+      ),
+    ).toBe(true);
+    serve(...ensemble.names);
+  }
+  probe.wait(100);
+  for (const host of ensemble.names.filter((name) => name !== `server${id}`))
+    expect(status(host).unprotected).toEqual([expect.stringContaining(`the id of server ${id} is unprotected`)]);
+});
+
+test("members that all verify their callers refuse nothing, and name no id", () => {
+  const { ensemble, serve, status, logged } = deploy(5);
+  serve(...ensemble.names);
+  for (const host of ensemble.names) {
+    expect(status(host)).toMatchObject({ unprotected: [], refused: undefined });
+    expect([...logged(host, "refused a server"), ...logged(host, "does not admit")]).toEqual([]);
+  }
+});
+
+test("a member with a wildcard in the others' lines is admitted, and its id is named", () => {
+  const members = lines(1, 2, 3).replace("server1:2888:3888", "0.0.0.0:2888:3888");
+  const { ensemble, serve, status } = deploy(3, { server2: { members }, server3: { members } });
+  serve(...ensemble.names);
+  expect(status("server3").unprotected).toEqual([expect.stringMatching(/server 1 is unprotected.*wildcard/)]);
+});
+
+test("a member joins as soon as its address can be reached", () => {
+  const { ensemble, probe, serve, status } = deploy(3);
+  serve("server1", "server2");
+  ensemble.strike({ kind: "refuse", host: "server3", port: "election", how: "refused", lasts: 3000 });
+  ensemble.start("server3");
+  probe.wait(2900);
+  expect(status("server3").waiting.name).toBe("notConfirmed");
+  expect(ensemble.settle(1500)).toBe(true);
+  expect(status("server2").refused).toBeUndefined();
+});
+
+test.each([1, 3])("member %i learns that a reconfig has moved its election port while it was down", (id) => {
+  const { ensemble, probe, serve } = deploy(3, {}, { reconfigEnabled: true });
+  serve(...ensemble.names);
+  probe.wait(100);
+  ensemble.crash(`server${id}`);
+  expect(
+    ensemble.settle(
+      2000,
+      ensemble.names.filter((name) => name !== `server${id}`),
+    ),
+  ).toBe(true);
+  probe
+    .connect("server2")
+    .handshake()
+    .call({ op: "reconfig", joining: memberLine(id, true, ["election"]) });
+  serve(...ensemble.names);
+});
+
+describe("a reconfig whose quorum needs its joiner", () => {
+  const add = (id) => ({ op: "reconfig", joining: memberLine(id, true) });
+  /** Of the voters 1 to 3, the first is down. So a fourth is needed for the new quorum. */
+  function needsFourth(config) {
+    const deployed = deploy(4, listing([1, 2, 3]), { reconfigEnabled: true, ...config });
+    deployed.serve("server2", "server3");
+    return { ...deployed, at: (host) => deployed.probe.connect(host).handshake({ timeOut: 2000 }) };
+  }
+  /** Sends pings for `lasts`, each of which must be answered at once. */
+  function keepAlive(probe, lasts, ...clients) {
+    for (let waited = 0; waited < lasts; waited += 200) {
+      probe.wait(200);
+      for (const client of clients) client.ping();
+    }
+  }
+
+  test("grows one voter to two at the first request", () => {
+    const { ensemble, probe, serve } = deploy(2, listing([1]), { reconfigEnabled: true });
+    serve("server1");
+    ensemble.start("server2");
+    probe.wait(3000);
+    probe.connect("server1").handshake().call(add(2));
+    expect(ensemble.united()).toBe(true);
+  });
+
+  test.each(["server2", "server3"])("waits with its session's later requests at %s, and delays no other", (host) => {
+    const { ensemble, probe, at } = needsFourth();
+    const [admin, other] = [at(host), at(host)];
+    admin.send(add(4)).send({ op: "create", path: "/a" });
+    probe.wait(20);
+    other.call({ op: "sync", path: "/" });
+    other.call({ op: "exists", path: "/a" }, Code.NONODE);
+    other.call({ op: "create", path: "/b" });
+    admin.send({ op: "sync", path: "/" });
+    probe.wait(500);
+    expect(admin.unread).toBe(0);
+    ensemble.start("server4");
+    probe.wait(500);
+    const errors = [1, 2, 3].map(() => errorIn(admin.frame("a reply")));
+    expect(errors).toEqual([Code.OK, Code.OK, Code.OK]);
+  });
+
+  test("is not proposed before the joiner has stored the history", () => {
+    const { ensemble, probe, at } = needsFourth();
+    ensemble.start("server4");
+    probe.wait(1000);
+    const [admin, other] = [at("server3"), at("server2")];
+    ensemble.strike({ kind: "slowDisk", host: "server4", by: 60, lasts: 1000 });
+    admin.send(add(4));
+    while (!ensemble.united(["server4"]) && admin.unread === 0) {
+      expect(ensemble.host("server3").actor.view.pending).toBe(false);
+      other.call({ op: "setData", path: "/" });
+    }
+    admin.expectReply("reconfig");
+  });
+
+  test("fails after initLimit, keeps its connection meanwhile, and leaves the joiner admitted", () => {
+    const { ensemble, probe, at } = needsFourth();
+    const admin = at("server2").send(add(4));
+    keepAlive(probe, INIT_TIME - 400, admin);
+    probe.wait(500);
+    expect(errorIn(admin.frame("the reply to reconfig"))).toBe(Code.NEWCONFIGNOQUORUM);
+    ensemble.start("server4");
+    expect(ensemble.settle(2000, ["server4"])).toBe(true);
+  });
+
+  test("ends before its session is resumed", () => {
+    const { ensemble, probe, at } = needsFourth();
+    const admin = at("server2").send(add(4)).send({ op: "create", path: "/a" });
+    probe.wait(20);
+    probe.connect("server3").resume(admin).call({ op: "exists", path: "/a" });
+    ensemble.start("server4");
+    probe.wait(1000);
+    expect(ensemble.host("server3").actor.view.has(4)).toBe(false);
+  });
+
+  test("admits no server, and is not held, without the permission", () => {
+    const { ensemble, probe, at } = needsFourth({ skipAcl: false });
+    ensemble.start("server4");
+    at("server3").call(add(4), Code.NEWCONFIGNOQUORUM);
+    probe.wait(3000);
+    expect(hasData(ensemble, "server4")).toBe(false);
+  });
+
+  test("does not count a server that an earlier request has admitted at another address", () => {
+    const { ensemble, probe, at } = needsFourth();
+    at("server3").send(add(4)).sendRaw(OpCode.closeSession);
+    probe.wait(20);
+    ensemble.start("server4");
+    expect(ensemble.settle(2000, ["server4"])).toBe(true);
+    at("server3").send({ op: "reconfig", joining: memberLine(4, true).replaceAll("server4", "elsewhere") });
+    probe.wait(INIT_TIME + 100);
+    expect(ensemble.host("server3").actor.view.has(4)).toBe(false);
+  });
+});
