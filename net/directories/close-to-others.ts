@@ -1,4 +1,4 @@
-/** Takes other users' access to the data away, which Apache, releases before 0.12.0 and `mkdir` leave open. */
+/** Takes other users' access to the data away, which Apache, releases before 0.12.0, `mkdir` and `cp` leave open. */
 import fs from "node:fs";
 import path from "node:path";
 import type { Facts } from "../../core/actor.ts";
@@ -7,6 +7,7 @@ import { HISTORY_NAME } from "../system/data-access.ts";
 import { isWindows } from "../system/platform.ts";
 
 const OTHERS = 0o007;
+const GROUP_AND_OTHERS = 0o077;
 /** Also matches kept and temporary files. */
 const DATA_FILE = /(^|-)(snapshot|log)\.|^version-2$/;
 
@@ -29,6 +30,31 @@ export function closeToOthers({ dataDir, dataLogDir }: ServeConfig, facts: Facts
       paths: found.open.join(", "),
     });
   }
+  for (const name of namesIn(dataDir, /^sessionKey(\.tmp)?$/)) closeKey(path.join(dataDir, name), facts);
+}
+
+/** No backup needs the key, so the group loses its access too. The target of a link may be another program's, and stays. */
+function closeKey(file: string, facts: Facts): void {
+  const isOpen = (): boolean => {
+    const stats = statOf(file, fs.statSync);
+    return stats?.isFile() === true && (stats.mode & GROUP_AND_OTHERS) !== 0;
+  };
+  if (!isOpen()) return;
+  const stats = statOf(file);
+  if (stats?.isFile() === true) removeAccess(file, stats, GROUP_AND_OTHERS);
+  if (isOpen()) facts.log("warn", KEY_OPEN, { path: file });
+  else facts.log("info", "closed the file sessionKey to other users", { path: file });
+}
+
+const KEY_OPEN =
+  "cannot close the file sessionKey to other users, who can take over sessions with it; make this server's user its owner, and then give it mode 600";
+
+function removeAccess(file: string, { mode }: fs.Stats, bits: number): void {
+  try {
+    fs.chmodSync(file, mode & 0o7777 & ~bits);
+  } catch {
+    // Some file systems ignore the call without an error, so only the mode tells.
+  }
 }
 
 /** Real paths. The server writes wherever `version-2` leads, but another link counts only if it leads to a history. */
@@ -47,11 +73,7 @@ function historyIn(volume: string): string[] {
 function close(file: string): Outcome {
   const stats = statOf(file);
   if (stats === undefined || stats.isSymbolicLink() || (stats.mode & OTHERS) === 0) return "unchanged";
-  try {
-    fs.chmodSync(file, stats.mode & 0o7777 & ~OTHERS);
-  } catch {
-    // Some file systems ignore the call without an error, so only the mode tells.
-  }
+  removeAccess(file, stats, OTHERS);
   if (((statOf(file)?.mode ?? 0) & OTHERS) === 0) return "closed";
   if (!stats.isDirectory()) return "open";
   const inner = new Set(namesIn(file, DATA_FILE).map((name) => close(path.join(file, name))));
@@ -67,9 +89,9 @@ function namesIn(directory: string, pattern: RegExp): string[] {
   }
 }
 
-function statOf(file: string): fs.Stats | undefined {
+function statOf(file: string, stat: (file: string) => fs.Stats = fs.lstatSync): fs.Stats | undefined {
   try {
-    return fs.lstatSync(file);
+    return stat(file);
   } catch {
     return undefined;
   }

@@ -15,6 +15,7 @@ import { Site } from "../site.ts";
 
 const test = testWith("file modes");
 const SECRET = "db-password-4711";
+const KEY = "data/sessionKey";
 const VOLUMES = ["data", "logs"];
 
 /** A stopped server whose log and snapshot have the secret. */
@@ -58,9 +59,9 @@ function readableByOthers(site: Site): string[] {
   return secretFiles(site).filter((name) => allows(name, 0o004));
 }
 
-/** As Apache and 0.11.0 leave it. */
+/** As Apache and 0.11.0 leave it, which have no key. */
 function openToAll(site: Site): void {
-  for (const name of [...VOLUMES, ...namesIn(site)])
+  for (const name of [...VOLUMES, ...namesIn(site)].filter((one) => one !== KEY))
     fs.chmodSync(site.path(name), isDirectory(site.path(name)) ? 0o755 : 0o644);
   expect(readableByOthers(site)).not.toEqual([]);
 }
@@ -149,8 +150,31 @@ test.each([
 ])("a server starts with a warning if chmod is %s", async (_, chmod) => {
   const site = await withSecret();
   openToAll(site);
+  fs.chmodSync(site.path(KEY), 0o644);
   replaceChmod(chmod);
-  expect(await restart(site)).toEqual([expect.stringMatching(/^warn cannot close .*data.version-2.*logs.version-2/)]);
+  expect(await restart(site)).toEqual([
+    expect.stringMatching(/^warn cannot close .*data.version-2.*logs.version-2/),
+    expect.stringMatching(/^warn cannot close the file sessionKey .*data.sessionKey/),
+  ]);
+});
+
+test.each(["644", "640", "602"])("a start closes a copied sessionKey of mode %s, and keeps its key", async (mode) => {
+  const site = await withSecret();
+  const key = fs.readFileSync(site.path(KEY));
+  fs.chmodSync(site.path(KEY), mode);
+  expect(await restart(site)).toEqual([expect.stringMatching(/^info closed the file sessionKey/)]);
+  expect([modeOf(site.path(KEY)), fs.readFileSync(site.path(KEY))]).toEqual(["600", key]);
+  expect(await restart(site)).toEqual([]);
+});
+
+testWith("file modes", "symbolic links")("a start warns of an open file to which sessionKey is a link", async () => {
+  const site = await withSecret();
+  fs.renameSync(site.path(KEY), site.path("mounted"));
+  fs.symlinkSync(site.path("mounted"), site.path(KEY));
+  expect(await restart(site)).toEqual([]);
+  fs.chmodSync(site.path("mounted"), 0o644);
+  expect(await restart(site)).toEqual([expect.stringMatching(/^warn cannot close the file sessionKey/)]);
+  expect(modeOf(site.path("mounted"))).toBe("644");
 });
 
 test("the files of a seed and of an offline repair are closed to others, and belong to the server", async () => {
