@@ -211,6 +211,14 @@ groups:
         annotations:
           summary: "A certificate expires soon, or has expired; the log of {{ $labels.instance }} names it"
           runbook: docs/operate/security.md#certificates-that-expire
+      - alert: ZooKeeperPasswordsPublic
+        # A rolling upgrade or downgrade needs them for a while.
+        expr: public_session_passwords{job="zookeeper"} > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "A client of {{ $labels.instance }} can take over another's session; vivarium status says why"
+          runbook: docs/operate/security.md#session-passwords
       - alert: ZooKeeperEpochHigh
         expr: epochs_left{job="zookeeper"} < 2 ^ 20
         labels: { severity: warning }

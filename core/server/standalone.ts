@@ -101,6 +101,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
       waiting: withRestore(waitForStorage(this.#writability, false), this.#files.restored, config.description),
       refusesWrites: this.refusingWrites,
       passwords: this.serving ? this.passwords.report(config.serverId, () => true) : [],
+      hasPublicPasswords: this.passwords.state?.isSecret === false,
       lacksFiles: this.#files.isSuspended,
     }));
     this.#port = this.#parts.port;

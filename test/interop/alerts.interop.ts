@@ -100,6 +100,7 @@ const COURSES = {
   HeapLow: { heap_used_bytes: [1, 7, 1], heap_limit_bytes: [10, 10, 10] },
   DescriptorsLow: { open_file_descriptor_count: [1, 7, 1], max_file_descriptor_count: [10, 10, 10] },
   CertificateExpires: { certificates_expiring: [0, 1, 0] },
+  PasswordsPublic: { public_session_passwords: [0, 1, 0] },
   EpochHigh: { epochs_left: [2 ** 21, 9, 2 ** 21] },
 };
 

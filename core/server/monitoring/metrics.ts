@@ -191,6 +191,11 @@ export const METRICS: readonly Metric[] = [
   steadyGauge("files_incomplete", "1 while lost files are not written again (not in Apache)", ({ lacksFiles }) =>
     Number(lacksFiles === true),
   ),
+  steadyGauge(
+    "public_session_passwords",
+    "1 while session passwords are public, so that a client can take over another's session (not in Apache)",
+    ({ hasPublicPasswords }) => Number(hasPublicPasswords === true),
+  ),
   steadyGauge("kept_files_bytes", "size of the files that recoveries have kept (not in Apache)", ({ config }) =>
     config.description.keptBytes?.(),
   ),

@@ -36,6 +36,8 @@ export interface ServerFacts {
   readonly acceptedLoss?: LossRecord | undefined;
   /** @internal The lines of `vivarium status` about the session passwords. */
   readonly passwords?: readonly string[];
+  /** @internal */
+  readonly hasPublicPasswords?: boolean;
   /** Another process has changed files that a restart needs, and they are not repaired yet. */
   readonly lacksFiles?: boolean;
   /** @internal A single server answers reads only, because of its storage. Its mode stays `standalone`. */

@@ -222,6 +222,7 @@ export class Peer implements Actor, PortServer {
       refused: isServing ? describeRefusals(contacts.refusals.filter(({ kind }) => kind !== "protocol")) : undefined,
       acceptedLoss: this.#parts.lineage.loss,
       passwords: isServing ? this.passwords.report(active!.role.describe().leader!, (id) => this.view.has(id)) : [],
+      hasPublicPasswords: this.passwords.state?.isSecret === false,
       lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,
       servingSince: active?.kind === "serving" ? active.since : undefined,
