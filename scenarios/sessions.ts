@@ -87,6 +87,28 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "sessions-outlive-a-foreign-key",
+      about:
+        "A server restarts with another ensemble's sessionKey, and forms a quorum with one other. Every session resumes.",
+      passwords: { foreignKeyAt: 3 },
+      calmAt: 4000,
+      clients: ["server1", "server2", "server3"].map((server, i) =>
+        clientAt(server, [
+          { at: 300, op: "create", path: `/mine${i}`, mode: "ephemeral" },
+          { at: 3500, op: "exists", path: `/mine${i}` },
+        ]),
+      ),
+      faults: [
+        crashAt(800, "server1", { down: 1500 }),
+        crashAt(800, "server2", { down: 50 }),
+        crashAt(800, "server3", { down: 50 }),
+      ],
+    }),
+    shows: ["epoch changed"],
+    told: ["client1 exists /mine0: OK", "client2 exists /mine1: OK", "client3 exists /mine2: OK"],
+  },
+  {
+    scenario: scenario({
       name: "session-moves-from-idle-leader",
       about: "With no write since the election, a client moves from the leader to a follower and keeps its session.",
       clients: [

@@ -34,6 +34,8 @@ export interface PasswordState {
 export interface Offer {
   readonly state: PasswordState;
   readonly currentEpoch: number;
+  /** Its key matches that server's fingerprint (key-choice.ts). */
+  readonly isConfirmed: boolean;
 }
 
 /** The state of a server that has found no file. `unheard` may still run without a key. */
@@ -55,7 +57,7 @@ export function stateAfterLoss(key: string): PasswordState {
 export function latestState(
   own: PasswordState | undefined,
   currentEpoch: number,
-  offers: readonly Offer[],
+  offers: readonly Omit<Offer, "isConfirmed">[],
 ): PasswordState | undefined {
   const candidates = offers.filter(
     (offer) => own === undefined || (offer.currentEpoch === currentEpoch && currentEpoch > 0),
@@ -95,14 +97,25 @@ export function versioned(before: PasswordState, next: PasswordState, epoch: num
 }
 
 /** The text of the file, and of the packets between members. */
-export function formatState({ key, isSecret, isSettled, obstacles, version }: PasswordState): string {
+export function formatState(state: PasswordState): string {
+  return withChecksum(linesOf(state));
+}
+
+/** The text in ACKEPOCH. */
+export function formatOffer(state: PasswordState, isConfirmed: boolean): string {
+  return withChecksum(linesOf(state) + (isConfirmed ? CONFIRMED : ""));
+}
+
+const CONFIRMED = "confirmed\n";
+
+function linesOf({ key, isSecret, isSettled, obstacles, version }: PasswordState): string {
   const lines = [
     `key ${key}`,
     `passwords ${isSecret ? "secret" : "public"} ${isSettled ? "settled" : "changing"}`,
     `version ${version}`,
     ...[...obstacles].sort(([a], [b]) => a - b).map(([id, obstacle]) => `server ${id} ${obstacle}`),
   ];
-  return withChecksum(`${lines.join("\n")}\n`);
+  return `${lines.join("\n")}\n`;
 }
 
 const HEAD = /^key ([0-9a-f]{64})\npasswords (secret|public) (settled|changing)\nversion (\d{1,16})\n/;
@@ -114,6 +127,11 @@ export function parseState(text: string): PasswordState | undefined {
   if (key === undefined || withChecksum(text.slice(0, text.lastIndexOf("checksum "))) !== text) return undefined;
   const obstacles = new Map(Array.from(text.matchAll(OBSTACLE), ([, id, why]) => [Number(id), why as Obstacle]));
   return { key, isSecret: kind === "secret", isSettled: progress === "settled", obstacles, version: Number(version) };
+}
+
+export function parseOffer(text: string, currentEpoch: number): Offer | undefined {
+  const state = parseState(text);
+  return state && { state, currentEpoch, isConfirmed: text.includes(`\n${CONFIRMED}`) };
 }
 
 function withChecksum(text: string): string {

@@ -4,16 +4,18 @@ import type { Context, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { logRefusal } from "../base/invalid.ts";
 import type { ServerConfig } from "../config.ts";
+import type { Choice } from "../session/key-choice.ts";
+import { chooseState, fingerprintOf } from "../session/key-choice.ts";
 import { isSamePassword, publicPassword, secretPasswords } from "../session/password.ts";
 import { PasswordChange } from "../session/password-change.ts";
 import { describePasswords, KEY_NOT_STORED, reportPasswords } from "../session/password-messages.ts";
 import type { Obstacle, Offer, PasswordState } from "../session/password-state.ts";
 import {
   firstState,
+  formatOffer,
   formatState,
   isOutdated,
   KEY_BYTES,
-  latestState,
   nextState,
   parseState,
   stateAfterLoss,
@@ -46,6 +48,8 @@ export class SessionPasswords {
   #key = "";
   #secretOf!: (session: SessionId) => Uint8Array;
   #isKeyLost = false;
+  /** Of the key that this server's history has used. Undefined for a new or seeded history, or one of an earlier release. */
+  #fingerprint: string | undefined;
   #change: PasswordChange | undefined;
   /** The epoch in which this server last chose the state. */
   #epoch = 0;
@@ -63,7 +67,9 @@ export class SessionPasswords {
   *load(io: DiskIo): DiskJob {
     const text = yield* this.file.read(io);
     this.state = typeof text === "string" ? parseState(text) : undefined;
-    this.#useKey(this.state?.key ?? (io.cx.randomBytes ?? randomBytes)(KEY_BYTES).toHex());
+    this.#useKey(this.state?.key ?? drawKey(io.cx));
+    this.#fingerprint = this.file.fingerprint;
+    if (this.#isKeyForeign) io.cx.facts.log("warn", KEY_FOREIGN);
     this.#isKeyLost = this.state === undefined && (text !== undefined || this.file.hasMark);
     if (!this.#isKeyLost) return;
     const failure = typeof text === "object" ? text.error : text === undefined ? "it is missing" : "it is damaged";
@@ -95,6 +101,12 @@ export class SessionPasswords {
 
   // Learners
 
+  /** For ACKEPOCH. A foreign key is left out, because a leader of an earlier release would take it. */
+  get offer(): string {
+    if (this.state === undefined || this.#isKeyForeign) return "";
+    return formatOffer(this.state, this.#fingerprint !== undefined);
+  }
+
   follow(cx: Context, state: PasswordState): void {
     this.#set(cx, state);
   }
@@ -102,17 +114,23 @@ export class SessionPasswords {
   /** The leader has no key. It tells nothing of the `others`, and cannot tell when the clients have reconnected. */
   followWithoutKey(cx: Context, epoch: number, leader: number, others: readonly number[]): void {
     const before = this.state ?? firstState(this.#key, []);
-    const state = withObstacles(firstState(this.#key, others), [[leader, "release"]]);
+    const key = this.#isKeyForeign ? drawKey(cx) : this.#key;
+    const state = withObstacles(firstState(key, others), [[leader, "release"]]);
     this.#set(cx, versioned(before, { ...state, isSettled: before.isSettled && !before.isSecret }, epoch));
   }
 
   // A leader or a standalone server
 
+  /** What {@link lead} would continue from. */
+  choice(currentEpoch: number, offers: readonly Offer[]): Choice {
+    return chooseState(this.state, this.#fingerprint, currentEpoch, offers);
+  }
+
   /** Chooses the state of a new epoch. Calls `then` when that may be used, which may be at once. */
   lead(cx: Context, facts: Leadership, then: (cx: Context) => void): void {
     const { epoch, currentEpoch, offers, heard, earlierMembers } = facts;
     const { serverId } = this.#config;
-    const latest = latestState(this.state, currentEpoch, offers);
+    const latest = this.choice(currentEpoch, offers).state;
     const before = latest ?? (this.#isKeyLost ? stateAfterLoss(this.#key) : firstState(this.#key, earlierMembers));
     // The clients of a backup's sessions have the passwords of a key that is not here.
     const hasSessions = facts.hasSessions && !(latest === undefined && this.isSeeded && earlierMembers.length === 0);
@@ -164,10 +182,19 @@ export class SessionPasswords {
   }
 
   #set(cx: Context, state: PasswordState, toStore: PasswordState = state): void {
+    if (this.state?.isSecret === true && state.key !== this.#key)
+      cx.facts.log("warn", this.#isKeyForeign ? KEY_CORRECTED : KEY_REPLACED);
     this.state = state;
     this.#useKey(state.key);
+    this.#fingerprint = fingerprintOf(state.key);
     if (state.isSettled) this.#change = undefined;
-    this.file.store(cx, { text: formatState(toStore), isSecret: toStore.isSecret });
+    this.file.store(cx, { text: formatState(toStore), isSecret: toStore.isSecret, fingerprint: this.#fingerprint });
+  }
+
+  get #isKeyForeign(): boolean {
+    return (
+      this.state !== undefined && this.#fingerprint !== undefined && this.#fingerprint !== fingerprintOf(this.#key)
+    );
   }
 
   #useKey(key: string): void {
@@ -185,4 +212,13 @@ export class SessionPasswords {
   }
 }
 
+function drawKey(cx: Context): string {
+  return (cx.randomBytes ?? randomBytes)(KEY_BYTES).toHex();
+}
+
+const KEY_FOREIGN =
+  "the file sessionKey has another key than this data has used: unless another member has the used key, its sessions expire";
+const KEY_CORRECTED = "replacing the foreign key in the file sessionKey";
+const KEY_REPLACED =
+  "replacing the key in the file sessionKey with the ensemble's: any session with a password of the replaced key expires";
 const KEY_LOST = "the file sessionKey is unusable: unless another member has the key, the present sessions expire";

@@ -13,6 +13,7 @@ const ODD_SUFFIXES = ["/", "/.", "/..", "\0", "\u0001", "\u007f", "\uf8ff", "/..
 
 const RESTORES_ONE_IN = 8;
 const PASSWORDS_ONE_IN = 6;
+const FOREIGN_KEY_ONE_IN = 5;
 /** Snapshot slices that are larger than any tree of a generated run. */
 export const LARGE_SLICES = { bytes: 65_536, nodes: 1000 };
 
@@ -46,10 +47,14 @@ export function withFeatures(base: Scenario): Scenario {
   return libraryPrng.chance(1, 4) ? withLibraryClients(restored, libraryPrng) : restored;
 }
 
-/** Each restart may change the passwords between secret and public ones, or lose the key. With `{}`, only its writes vary. */
+/** Each restart may change the passwords between secret and public ones, lose the key, or find a foreign one. With `{}`, only its writes vary. */
 export function withPasswords(base: Scenario): Scenario {
   const prng = new Prng(base.seed).fork("passwords");
-  if (!prng.chance(1, PASSWORDS_ONE_IN)) return prng.chance(1, 2) ? { ...base, passwords: {} } : base;
+  if (!prng.chance(1, PASSWORDS_ONE_IN)) {
+    if (!prng.chance(1, 2)) return base;
+    const foreignKeyAt = (base.firstId ?? 1) + prng.below(base.voters);
+    return { ...base, passwords: prng.chance(1, FOREIGN_KEY_ONE_IN) ? { foreignKeyAt } : {} };
+  }
   const publicOneIn = 2 + prng.below(5);
   return { ...base, passwords: prng.chance(1, 4) ? { publicOneIn, keyLostOneIn: 3 } : { publicOneIn } };
 }

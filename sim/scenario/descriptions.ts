@@ -98,7 +98,8 @@ const SCENARIO: Keys<keyof Scenario | "failure" | "mutants"> = {
   quorumSasl: ["Makes the servers authenticate each other with DIGEST-MD5."],
   passwords: [
     "At one start in `publicOneIn`, a server has `secretSessionPasswords=false`. At one in `keyLostOneIn`, it has lost its",
-    "file `sessionKey`. Without `passwords`, that file takes no time to write, and no trigger or `diskError` applies to it.",
+    "file `sessionKey`. The server with the id `foreignKeyAt` restarts with that file of another ensemble.",
+    "Without `passwords`, that file takes no time to write, and no trigger or `diskError` applies to it.",
   ],
   connectionTokens: ["Turns the connection throttle on, with this many tokens."],
   sizes: [

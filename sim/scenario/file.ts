@@ -151,7 +151,13 @@ const SCENARIO = {
   turn: v.exactOptional(rangeFrom(1)),
   quorumSasl: v.exactOptional(flag),
   connectionTokens: v.exactOptional(count),
-  passwords: v.exactOptional(exactly({ publicOneIn: v.exactOptional(count), keyLostOneIn: v.exactOptional(count) })),
+  passwords: v.exactOptional(
+    exactly({
+      publicOneIn: v.exactOptional(count),
+      keyLostOneIn: v.exactOptional(count),
+      foreignKeyAt: v.exactOptional(natural),
+    }),
+  ),
   probes: v.exactOptional(v.array(oneOf(PROBE_NAMES))),
   strict: v.exactOptional(flag),
   failFast: v.exactOptional(flag),

@@ -134,8 +134,15 @@ export interface Scenario {
   readonly quorumSasl?: boolean;
   /** Turns the connection throttle on, with this many tokens. */
   readonly connectionTokens?: number;
-  /** At one start in so many, a server has `secretSessionPasswords=false`, or has lost its file `sessionKey`. */
-  readonly passwords?: { readonly publicOneIn?: number; readonly keyLostOneIn?: number };
+  /**
+   * At one start in so many, a server has `secretSessionPasswords=false`, or has lost its file `sessionKey`. The server
+   * with the id `foreignKeyAt` restarts with that file of another ensemble.
+   */
+  readonly passwords?: {
+    readonly publicOneIn?: number;
+    readonly keyLostOneIn?: number;
+    readonly foreignKeyAt?: number;
+  };
   /** Scripted clients that run after the faults heal. Most of them misbehave. */
   readonly probes?: readonly ProbeName[];
   /** Enforces every invariant even under faults that Zab does not tolerate, such as a lost disk. */

@@ -57,4 +57,5 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     "false",
   ),
   "reconfig-arrives-by-snap": patch("Q2", "core/server/membership.js", "if («counts»)", "false"),
+  "sessions-outlive-a-foreign-key": patch("E2", "core/session/key-choice.js", "confirmed.length > 0", "false"),
 };

@@ -2,20 +2,30 @@
  * The file `sessionKey`. It lies beside `myid`, so that neither a copy of `version-2` nor a backup has it, and a seed keeps
  * it. No failure to read or write it stops a server.
  *
- * The empty file `version-2/secretPasswords` tells a lost key from an upgrade. Nothing else depends on it, so its failures
- * are ignored, and its name becomes durable with the directory's next sync.
+ * Two files in `version-2` go with the history. The empty `secretPasswords` tells a lost key from an upgrade, and
+ * `keyFingerprint` tells a foreign key from the history's own. A server works without them, so their failures are ignored,
+ * and their names become durable with the directory's next sync.
  */
 import type { Context, FileName, Millis } from "../../actor.ts";
 import { logRefusal } from "../../base/invalid.ts";
+import { encodeUtf8 } from "../../jute/utf8.ts";
 import { DISK_RETRY_INTERVAL } from "../../limits.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../disk/disk-runner.ts";
-import { StorageError } from "../disk/disk-runner.ts";
+import { attempt, StorageError } from "../disk/disk-runner.ts";
 import { fileIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
 import { DATA_ROOT } from "../disk/listing.ts";
-import { readSmallFile, smallFileText, writeSmallFile } from "../disk/small-file.ts";
+import {
+  readSmallFile,
+  replaceFile,
+  smallFileText,
+  withChecksum,
+  withoutChecksum,
+  writeSmallFile,
+} from "../disk/small-file.ts";
 
 export const KEY_FILE: FileName = fileIn(DATA_ROOT, "sessionKey");
 export const SECRET_MARK: FileName = fileIn(SNAPSHOT_DIRECTORY, "secretPasswords");
+export const FINGERPRINT_FILE: FileName = fileIn(SNAPSHOT_DIRECTORY, "keyFingerprint");
 
 /** It has a line for each member at most. */
 const BYTES_MAX = 64 * 1024;
@@ -23,12 +33,15 @@ const BYTES_MAX = 64 * 1024;
 interface Content {
   readonly text: string;
   readonly isSecret: boolean;
+  readonly fingerprint: string;
 }
 
 export class KeyFile {
   /** The last text that was durable. */
   stored: string | undefined;
   hasMark = false;
+  /** The last one that was read, or whose write has begun. */
+  fingerprint: string | undefined;
   /** Why the last write has failed. */
   failure: string | undefined;
   /** When a failed write is due to be repeated. */
@@ -45,12 +58,14 @@ export class KeyFile {
   }
 
   *read(io: DiskIo): DiskJob<ReturnType<typeof smallFileText>> {
-    const [key, mark] = yield* io.outcomes([
+    const [key, mark, fingerprint] = yield* io.outcomes([
       readSmallFile(io.cx, KEY_FILE, BYTES_MAX),
       readSmallFile(io.cx, SECRET_MARK),
+      readSmallFile(io.cx, FINGERPRINT_FILE),
     ]);
     const text = smallFileText(key!, BYTES_MAX);
     this.hasMark = mark!.kind === "read";
+    this.fingerprint = /^sha256 ([0-9a-f]{64})$/m.exec(withoutChecksum(smallFileText(fingerprint!) ?? "") ?? "")?.[1];
     // The last process may have been killed between the rename and the sync of the directory.
     if (typeof text === "string" && (yield* io.outcome(io.cx.syncDirectory(DATA_ROOT))).kind === "synced")
       this.stored = text;
@@ -62,7 +77,8 @@ export class KeyFile {
     this.#wanted = content;
     this.retryAt = Infinity;
     if (this.#waiting !== undefined || content === undefined) return;
-    if (this.#has(content.text) && content.isSecret === this.hasMark) return;
+    if (this.#has(content.text) && content.isSecret === this.hasMark && content.fingerprint === this.fingerprint)
+      return;
     const waiting = (this.#waiting = [] as ((cx: Context) => void)[]);
     this.#disk.run(
       cx,
@@ -81,7 +97,9 @@ export class KeyFile {
     return text === this.stored && !this.#isTouched;
   }
 
-  *#write(io: DiskIo, { text, isSecret }: Content): DiskJob {
+  *#write(io: DiskIo, { text, isSecret, fingerprint }: Content): DiskJob {
+    // It goes first, so that an old key which cannot be replaced counts as foreign.
+    if (fingerprint !== this.fingerprint) yield* this.#writeFingerprint(io, fingerprint);
     if (!this.#has(text)) {
       this.#isTouched = true;
       yield* writeSmallFile(io, KEY_FILE, text);
@@ -91,6 +109,15 @@ export class KeyFile {
     this.hasMark = isSecret;
     if (isSecret) io.cx.append(SECRET_MARK, new Uint8Array(0));
     yield* io.outcome(isSecret ? io.cx.sync(SECRET_MARK) : io.cx.remove(SECRET_MARK));
+  }
+
+  *#writeFingerprint(io: DiskIo, fingerprint: string): DiskJob {
+    this.fingerprint = fingerprint;
+    const error = yield* attempt(
+      replaceFile(io, FINGERPRINT_FILE, encodeUtf8(withChecksum(`sha256 ${fingerprint}\n`))),
+    );
+    // The earlier fingerprint would speak against the new key.
+    if (error instanceof StorageError) yield* io.remove([FINGERPRINT_FILE]);
   }
 
   /** Calls `then` once the latest text is durable, or its write has failed. That may be at once. */
@@ -107,14 +134,19 @@ export class KeyFile {
   /** Writes the files again that another process has removed. For a check that has found the directories intact. */
   *restore(io: DiskIo): DiskJob {
     if (this.#wanted === undefined || this.#waiting !== undefined) return;
-    const outcomes = yield* io.outcomes([KEY_FILE, SECRET_MARK].map((file) => io.cx.readAt(file, 0, 0)));
+    const outcomes = yield* io.outcomes(
+      [KEY_FILE, SECRET_MARK, FINGERPRINT_FILE].map((file) => io.cx.readAt(file, 0, 0)),
+    );
     if (this.#waiting !== undefined || this.failure !== undefined) return;
-    const [lacksKey, lacksMark] = outcomes.map((one) => one.kind === "failed" && one.error === "missing");
+    const [lacksKey, lacksMark, lacksFingerprint] = outcomes.map(
+      (one) => one.kind === "failed" && one.error === "missing",
+    );
     if (lacksKey) {
       io.cx.facts.log("warn", "another process has removed the file sessionKey: writing it again");
       this.stored = undefined;
     }
     if (lacksMark) this.hasMark = false;
+    if (lacksFingerprint) this.fingerprint = undefined;
     this.store(io.cx);
     // A server that stops waits for its last check.
     while (this.#waiting !== undefined) yield* io.sleep(1);

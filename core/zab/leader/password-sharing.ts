@@ -3,11 +3,14 @@ import type { Context, Millis } from "../../actor.ts";
 import { encodeUtf8 } from "../../jute/utf8.ts";
 import type { Writer } from "../../jute/writer.ts";
 import { PacketType, writePacket, ZXID_NONE } from "../../protocol/quorum-packets.ts";
-import type { Obstacle } from "../../session/password-state.ts";
+import type { Obstacle, Offer } from "../../session/password-state.ts";
 import { formatState } from "../../session/password-state.ts";
 import type { RoleHost } from "../role.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import type { LearnerTable } from "./learner-table.ts";
+
+/** Long enough for the other voters of an election to promise too. */
+const OFFER_WAIT_TICKS = 2;
 
 export class PasswordSharing {
   readonly #host: RoleHost;
@@ -15,10 +18,23 @@ export class PasswordSharing {
   /** When each server that is an obstacle, but no member, was last connected. */
   readonly #seenAt = new Map<number, Millis>();
   #hasChosen = false;
+  #offersDueAt: Millis | undefined;
 
   constructor(host: RoleHost, table: LearnerTable) {
     this.#host = host;
     this.#table = table;
+  }
+
+  /** A quorum has promised, but its keys leave a doubt that another voter may settle. Ask at each promise and ping. */
+  awaitsOffers(now: Millis): boolean {
+    const { passwords, epochs, view, myId, ensemble, config } = this.#host;
+    this.#offersDueAt ??= now + Math.min(OFFER_WAIT_TICKS, ensemble.initLimit / 4) * config.tickTime;
+    const isMissing = (id: number): boolean => id !== myId && this.#table.withId(id)?.state !== "promised";
+    return (
+      now < this.#offersDueAt &&
+      view.voters().some(isMissing) &&
+      passwords.choice(epochs.current, this.#offers).isInDoubt
+    );
   }
 
   /** A quorum has promised `epoch`. Calls `then` when the learners may be synchronized, which may be at once. */
@@ -29,7 +45,7 @@ export class PasswordSharing {
     const leadership = {
       epoch,
       currentEpoch: epochs.current,
-      offers: this.#connected.flatMap(({ offer }) => offer ?? []),
+      offers: this.#offers,
       heard: this.#connected
         .filter((link) => view.has(link.id) || obstacleOf(link) === undefined)
         .map((link) => [link.id, obstacleOf(link)] as const),
@@ -78,6 +94,10 @@ export class PasswordSharing {
 
   get #connected(): LearnerLink[] {
     return this.#table.links.filter(({ id, state }) => id >= 0 && state !== "closed");
+  }
+
+  get #offers(): Offer[] {
+    return this.#connected.flatMap(({ offer }) => offer ?? []);
   }
 
   #hear(cx: Context, id: number, obstacle: Obstacle | undefined): void {

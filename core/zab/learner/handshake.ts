@@ -15,7 +15,6 @@ import {
   writeLearnerInfo,
   writePacket,
 } from "../../protocol/quorum-packets.ts";
-import { formatState } from "../../session/password-state.ts";
 import { isRemoval } from "../../storage/lost-files/assessment.ts";
 import type { RoleHost } from "../role.ts";
 import { invariant } from "../../invariant.ts";
@@ -47,8 +46,7 @@ function reportedZxid({ repair, state }: RoleHost): Zxid {
 
 /** ACKEPOCH, for a promise that was just made. */
 export function writePromise(out: Writer, host: RoleHost, leaderTakesPasswords: boolean): void {
-  const { state } = host.passwords;
-  const passwords = leaderTakesPasswords && state !== undefined ? formatState(state) : "";
+  const passwords = leaderTakesPasswords ? host.passwords.offer : "";
   writeAckEpoch(out, reportedZxid(host), host.repair.countsAsEmpty ? 0 : host.epochs.current, passwords);
 }
 

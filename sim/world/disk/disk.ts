@@ -20,7 +20,7 @@ import { describeConflict } from "../../../core/file-names.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/disk/files.ts";
 import { DATA_ROOT } from "../../../core/storage/disk/listing.ts";
 import { COMMIT_FILE } from "../../../core/storage/member/commit-record.ts";
-import { KEY_FILE, SECRET_MARK } from "../../../core/storage/member/key-file.ts";
+import { FINGERPRINT_FILE, KEY_FILE, SECRET_MARK } from "../../../core/storage/member/key-file.ts";
 import type { Survival } from "./file-image.ts";
 import { DiskFile, drawSurvival } from "./file-image.ts";
 import type { Move } from "./directory.ts";
@@ -154,7 +154,7 @@ export class Disk implements Subject {
    * all that have taken effect. The saved runs of servers replay only with the second.
    */
   directorySyncCovers: "earlier requests" | "all changes" = "earlier requests";
-  /** @internal Otherwise `sessionKey` and its mark take no time and no random numbers, so that earlier saved runs keep their timing. */
+  /** @internal Otherwise `sessionKey` and its two files in `version-2` take no time and no random numbers, so that earlier saved runs keep their timing. */
   variesKeyFile = false;
   /** @internal The same for `lastCommitted`. */
   variesCommitFile = false;
@@ -207,7 +207,7 @@ export class Disk implements Subject {
   }
 
   #isForKeyFile({ verb, name, length }: DiskRequest): boolean {
-    if (name === SECRET_MARK) return true;
+    if (name === SECRET_MARK || name.startsWith(FINGERPRINT_FILE)) return true;
     const isSync = this.#isKeyUnsynced && verb === "syncDirectory" && name === DATA_ROOT;
     if (!isSync && !name.startsWith(KEY_FILE)) return false;
     this.#isKeyUnsynced = verb === "rename" || (verb === "readAt" && length > 0 && this.file(name) !== undefined);
@@ -304,7 +304,7 @@ export class Disk implements Subject {
       for (const [name, file] of directory.names) files.set(file, name);
     }
     this.#used = 0;
-    const instant = this.variesKeyFile ? [] : [this.file(KEY_FILE), this.file(SECRET_MARK)];
+    const instant = this.variesKeyFile ? [] : [KEY_FILE, SECRET_MARK, FINGERPRINT_FILE].map((name) => this.file(name));
     if (!this.variesCommitFile) instant.push(this.file(COMMIT_FILE));
     for (const [file, name] of files) {
       const hadBeginning = survival !== undefined && name.startsWith("log.") && file.read(0, 1)[0] !== 0;

@@ -3,8 +3,10 @@ import { describe, expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import { decodeUtf8, encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { readConnectResponse } from "../../../core/protocol/headers.ts";
+import { METRICS } from "../../../core/server/monitoring/metrics.ts";
 import { Peer } from "../../../core/server/peer/peer.ts";
 import { publicPassword } from "../../../core/session/password.ts";
+import { formatState, stateAfterLoss } from "../../../core/session/password-state.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import type { ProbeConnection } from "../../../sim/probes/connection.ts";
 import { ProbeHost } from "../../../sim/probes/host.ts";
@@ -12,8 +14,12 @@ import { RawClient } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 const KEY = "data/sessionKey";
+const FINGERPRINT = "data/version-2/keyFingerprint";
 const PUBLIC = { secretSessionPasswords: false };
 const textOf = (bytes: Uint8Array) => decodeUtf8(bytes, 0, bytes.length);
+const foreignKey = (version: number) => encodeUtf8(formatState({ ...stateAfterLoss("f0".repeat(32)), version }));
+const publicGauge = ({ monitor }: Pick<Peer, "monitor">) =>
+  METRICS.find(({ name }) => name === "public_session_passwords")!.read(monitor.status(), 0);
 
 describe("a standalone server", () => {
   const TIMEOUT = 10_000;
@@ -44,6 +50,13 @@ describe("a standalone server", () => {
     bench.crashAndRestart();
     expect(isTakenOver(client)).toBe(false);
     expect(client.resume().welcome).toMatchObject({ timeOut: TIMEOUT, passwd: client.welcome!.passwd });
+  });
+
+  test("shows public passwords in a metric", () => {
+    const bench = new ServerBench();
+    expect(publicGauge(bench.server)).toBe(0);
+    bench.restart(PUBLIC);
+    expect(publicGauge(bench.server)).toBe(1);
   });
 
   test("has another key than a server with the same seed", () => {
@@ -130,6 +143,21 @@ describe("a standalone server", () => {
     expect(lines.join()).not.toMatch(/[0-9a-f]{32}/);
   });
 
+  test("warns once of another key than its data has used, and resumes the sessions when the right one is back", () => {
+    const warnings: string[] = [];
+    const log = (level: string, message: string) => level === "warn" && warnings.push(message);
+    const bench = new ServerBench({}, { facts: { ...NO_FACTS, log } });
+    const client = new RawClient(bench);
+    const key = bench.read(KEY);
+    bench.write(KEY, foreignKey(0));
+    bench.restart();
+    bench.restart();
+    expect(warnings).toEqual([expect.stringContaining("the file sessionKey has another key")]);
+    bench.write(KEY, key);
+    bench.restart();
+    expect(client.resume().welcome!.timeOut).toBe(TIMEOUT);
+  });
+
   test("that starts from a snapshot alone, as after a seed on new volumes, takes no public password", () => {
     const bench = new ServerBench();
     const client = new RawClient(bench);
@@ -184,10 +212,10 @@ describe("an ensemble", () => {
     readonly ensemble: Ensemble;
     readonly host: ProbeHost;
 
-    constructor(seed: number, running: string[] = [], config = {}) {
+    constructor(seed: number, running: string[] = [], config = {}, servers = 3) {
       this.ensemble = new Ensemble({
         seed,
-        servers: 3,
+        servers,
         config,
         boot: (own, chance, _run, name) => new Peer({ ...own, ...(this.withSetting.has(name) && PUBLIC) }, chance),
       });
@@ -242,6 +270,75 @@ describe("an ensemble", () => {
     }
   }
 
+  describe("of which one member restarts with another ensemble's key", () => {
+    /** With equal histories, the highest id of `first` leads. */
+    function expectKept(members: Members, odd: number, first: number[], version: number, unrecorded: number[] = []) {
+      const { ensemble } = members;
+      const disk = (id: number) => ensemble.host(`server${id}`).disk;
+      const keyAt = (id: number) => textOf(disk(id).file(KEY)!.read(0, 68));
+      const client = members.open(members.leader);
+      const key = keyAt(odd);
+      members.host.wait(100);
+      members.losePower();
+      disk(odd).put(KEY, foreignKey(version));
+      for (const id of unrecorded) disk(id).put(FINGERPRINT, undefined);
+      members.start(...first.map((id) => `server${id}`));
+      const { epoch } = members;
+      for (const id of first) members.resume(client, `server${id}`);
+      members.start();
+      for (const name of ensemble.names) members.resume(client, name);
+      expect(ensemble.names.map((_, i) => keyAt(i + 1))).toEqual(ensemble.names.map(() => key));
+      expect(members.epoch).toBe(epoch);
+    }
+    const cases = (size: number, ...quorums: number[][]) =>
+      quorums.flatMap((first) =>
+        first.flatMap((odd) => [0, 2 ** 40].map((version) => ({ size, first, odd, version }))),
+      );
+    const ALL = [...cases(3, [1, 2, 3], [1, 3]), ...cases(5, [1, 2, 3, 4, 5], [1, 2, 4])];
+    const TITLE = "$first of $size start, and $odd has the key, of version $version";
+
+    test.each(ALL)(`keeps its sessions: ${TITLE}`, ({ size, first, odd, version }) => {
+      expectKept(new Members(1, [], {}, size), odd, first, version);
+    });
+
+    test.each(ALL)(`keeps them if that member has no fingerprint: ${TITLE}`, ({ size, first, odd, version }) => {
+      expectKept(new Members(2, [], {}, size), odd, first, version, [odd]);
+    });
+
+    test.each(ALL.filter(({ first }) => first.length > 2))(
+      `keeps them if no member has a fingerprint: ${TITLE}`,
+      ({ size, first, odd, version }) => {
+        expectKept(new Members(3, [], {}, size), odd, first, version, [1, 2, 3, 4, 5].slice(0, size));
+      },
+    );
+
+    test("keeps them if the only other member of the quorum has missed an epoch", () => {
+      const members = new Members(1);
+      members.kill("server1", "server3");
+      members.start("server2", "server3");
+      expectKept(members, 3, [1, 3], 2 ** 40);
+    });
+
+    test("keeps them while passwords are public", () => {
+      const members = new Members(1);
+      members.withSetting.add("server1");
+      members.kill("server1");
+      members.start();
+      expectKept(members, 3, [2, 3], 2 ** 40);
+    });
+  });
+
+  test("keeps a key that all members have, although their fingerprints are of an earlier one", () => {
+    const members = new Members(1);
+    const client = members.open("server1");
+    const earlier = new ServerBench().read(FINGERPRINT);
+    members.host.wait(100);
+    members.losePower();
+    for (const name of members.ensemble.names) members.ensemble.host(name).disk.put(FINGERPRINT, earlier);
+    members.start("server1", "server2");
+    members.resume(client, "server1");
+  });
+
   describe.each([1, 2, 3])("with seed %i", (seed) => {
     test("begins with secret passwords in its first epoch, also if a member comes late", () => {
       const members = new Members(seed, ["server1", "server2"]);
@@ -261,6 +358,7 @@ describe("an ensemble", () => {
       members.start();
       client = members.resume(client, one);
       expect([members.epoch, isPublic(client)]).toEqual([2, true]);
+      expect(publicGauge(members.ensemble.host(other).actor as Peer)).toBe(1);
       expect(members.statusOf(other)).toMatch(/has secretSessionPasswords=false\nNote: do not downgrade yet/);
       members.keepAlive(client);
       expect(members.statusOf(other)).toMatch(/is safe for the sessions$/);
@@ -278,6 +376,7 @@ describe("an ensemble", () => {
       members.start();
       client = members.resume(client, other);
       expect([members.epoch, isPublic(client)]).toEqual([4, false]);
+      expect(publicGauge(members.ensemble.host(other).actor as Peer)).toBe(0);
       members.keepAlive(client);
       expect(members.takeovers(client)).toEqual([]);
       members.losePower();
@@ -343,11 +442,12 @@ describe("an ensemble", () => {
     test("writes the key again if another process has removed it", () => {
       const members = new Members(seed);
       const host = members.ensemble.host("server1");
-      const before = [...host.disk.files(KEY)];
-      host.disk.removeBesideProcess([KEY]);
+      const files = () => [...host.disk.files(KEY), ...host.disk.files(FINGERPRINT)];
+      const before = files();
+      host.disk.removeBesideProcess([KEY, FINGERPRINT]);
       host.run(() => {});
       members.host.wait(10_000);
-      expect([before.length, [...host.disk.files(KEY)]]).toEqual([1, before]);
+      expect([before.length, files()]).toEqual([2, before]);
     });
 
     test("keeps its sessions and takes writes if a member can never store the key", () => {

@@ -1,14 +1,20 @@
 /** Session passwords beside servers that take no key: Apache's, and those of earlier releases. */
 import { expect, test } from "vitest";
+import { encodeUtf8 } from "../../../core/jute/utf8.ts";
+import { chooseState, fingerprintOf } from "../../../core/session/key-choice.ts";
 import type { PasswordState } from "../../../core/session/password-state.ts";
 import {
   firstState,
+  formatOffer,
   formatState,
   latestState,
+  parseOffer,
   parseState,
   stateAfterLoss,
   withObstacles,
 } from "../../../core/session/password-state.ts";
+import { withChecksum } from "../../../core/storage/disk/small-file.ts";
+import { FINGERPRINT_FILE, KEY_FILE } from "../../../core/storage/member/key-file.ts";
 import { chat, LeaderBench, TICK } from "./leader-bench.ts";
 import { LearnerBench } from "./learner-bench.ts";
 import { inDiff } from "./learner-scenes.ts";
@@ -100,6 +106,46 @@ test("a leader continues the latest state of its own epoch, or any state if it h
   expect(latestState(own, 6, offers)).toBe(own);
   expect(latestState(undefined, 6, offers)).toBe(later);
   expect(latestState(undefined, 6, [])).toBeUndefined();
+});
+
+test("a leader prefers a key that matches a fingerprint, and then the commonest one of its epoch", () => {
+  const [a, b] = [stateAfterLoss("a".repeat(64)), { ...stateAfterLoss("b".repeat(64)), version: 9 }];
+  const offer = (state: PasswordState, currentEpoch: number, isConfirmed = false) => ({
+    state,
+    currentEpoch,
+    isConfirmed,
+  });
+  const sure = (state: PasswordState) => ({ state, isInDoubt: false });
+  const ofA = fingerprintOf(a.key);
+  expect(chooseState(a, ofA, 5, [offer(b, 5), offer(b, 5)])).toEqual(sure(a));
+  expect(chooseState(undefined, ofA, 5, [offer(b, 5), offer(a, 4)])).toEqual(sure(a));
+  expect(chooseState(b, undefined, 5, [offer(b, 5), offer(a, 5, true)])).toEqual(sure(a));
+  expect(chooseState(b, undefined, 5, [offer(a, 5), offer(a, 5)])).toEqual(sure(a));
+  // A release without fingerprints may have replaced the key since epoch 4.
+  expect(chooseState(b, undefined, 5, [offer(a, 4, true), offer(a, 4, true)])).toEqual({ state: b, isInDoubt: true });
+  expect(chooseState(b, ofA, 5, [])).toEqual({ state: b, isInDoubt: true });
+  expect(chooseState(b, ofA, 5, [offer(b, 5)])).toEqual(sure(b));
+  // A standalone server grows into an ensemble, and a quorum of members that followed Apache's leader elects one.
+  expect(chooseState(a, undefined, 0, [offer(b, 0, true), offer(b, 0, true)])).toEqual(sure(a));
+  expect(chooseState(firstState(a.key, []), undefined, 5, [offer(firstState(b.key, []), 5)]).isInDoubt).toBe(false);
+});
+
+test("a confirmed offer is a state to an earlier release", () => {
+  const state = firstState("ab".repeat(32), [3]);
+  expect(parseState(formatOffer(state, true))).toEqual(state);
+  expect(parseOffer(formatOffer(state, true), 4)).toEqual({ state, currentEpoch: 4, isConfirmed: true });
+  expect(parseOffer(formatState(state), 4)!.isConfirmed).toBe(false);
+});
+
+test("a learner neither offers a foreign key, nor keeps it under a leader that has no key", () => {
+  const bench = new LearnerBench();
+  const foreign = stateAfterLoss("f0".repeat(32));
+  bench.write(KEY_FILE, encodeUtf8(formatState(foreign)));
+  bench.write(FINGERPRINT_FILE, encodeUtf8(withChecksum(`sha256 ${fingerprintOf("ab".repeat(32))}\n`)));
+  bench.loadPasswords();
+  expect([bench.passwords.state, bench.passwords.offer]).toEqual([foreign, ""]);
+  inDiff(bench, 1).say(newLeader(1));
+  expect(bench.passwords.state!.key).not.toBe(foreign.key);
 });
 
 test("the state's text has a fixed format, and no changed or missing character goes unnoticed", () => {

@@ -64,6 +64,7 @@ const FILES: Record<string, Record<string, Source>> = {
   secretPasswords: {
     presence: { reason: "It matters only once a key is lost. test/core/server/passwords.test.ts checks that." },
   },
+  keyFingerprint: { "fingerprint checksum": by("E2", "spec/sessions"), order: ORDER },
   nextIdentity: { content: { reason: "It matters only between two histories, where H1 to H6 check the outcome." } },
   newestReplaced: { content: by("R2", "checkers/repairs") },
   nextTail: { content: KEPT },
