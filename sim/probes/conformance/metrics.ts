@@ -101,6 +101,8 @@ export function probeMetrics(bed: Testbed): void {
     audit_lines_dropped_count: 9,
     connection_request_count: 1,
     global_sessions: 1,
+    // The testbed has secretSessionPasswords=false.
+    public_session_passwords: 1,
     znode_count: 7,
     ephemerals_count: 1,
     watch_count: 1,
