@@ -65,6 +65,7 @@ export const TOPICS = {
   security: { page: "docs/operate/security.md" },
   superUser: { page: "docs/operate/security.md", section: "ACLs and the super user" },
   quorumTls: { page: "docs/operate/security.md", section: "Turn on TLS between members" },
+  sessionPasswords: { page: "docs/operate/security.md", section: "Session passwords" },
   expiringCertificates: { page: "docs/operate/security.md", section: "Certificates that expire" },
   monitoring: { page: "docs/operate/monitoring.md" },
   adminPaths: { page: "docs/operate/monitoring.md", section: "Who sees paths" },

@@ -168,6 +168,16 @@ describe("a standalone server", () => {
     expect([bench.state.sessions.size, isTakenOver(client), status(bench)]).toEqual([1, false, ""]);
   });
 
+  test("that starts from a snapshot and a copied key resumes the snapshot's sessions", () => {
+    const bench = new ServerBench();
+    const client = new RawClient(bench);
+    bench.restart();
+    bench.pass(100);
+    for (const name of bench.names().filter((one) => !one.includes("/snapshot.") && one !== KEY)) bench.delete(name);
+    bench.restart();
+    expect(client.resume().welcome!.timeOut).toBe(TIMEOUT);
+  });
+
   test("that cannot replace a lost key keeps secret passwords, and warns that a restart ends the sessions", () => {
     const bench = new ServerBench();
     const client = new RawClient(bench);

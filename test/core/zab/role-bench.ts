@@ -52,6 +52,8 @@ export interface Server {
 
 /** It writes no file and causes no election, although the scripted servers take no key. passwords.test.ts has the real one. */
 const NO_PASSWORDS = {
+  offer: "",
+  choice: () => ({ state: undefined, isInDoubt: false }),
   state: { obstacles: new Map() },
   file: { afterWrites: (cx, then) => then(cx) },
   lead: (cx, _facts, then) => then(cx),
