@@ -64,4 +64,5 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     'outcome.cause === undefined || outcome.cause === "unlisted"',
     "true",
   ),
+  "sessions-outlive-a-foreign-key": patch("E2", "core/session/key-choice.js", "confirmed.length > 0", "false"),
 };

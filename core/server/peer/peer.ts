@@ -224,6 +224,7 @@ export class Peer implements Actor, PortServer {
       acceptedLoss: this.#parts.lineage.loss,
       passwords: isServing ? this.passwords.report(active!.role.describe().leader!, (id) => this.view.has(id)) : [],
       unprotected: this.#life.election.links.admission.record.report(),
+      hasPublicPasswords: this.passwords.state?.isSecret === false,
       lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,
       servingSince: active?.kind === "serving" ? active.since : undefined,
