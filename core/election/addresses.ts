@@ -19,6 +19,12 @@ export function addressesOf(view: QuorumView, id: number, advertised: readonly A
   return [...addresses].filter(isUsable);
 }
 
+/** Whether one of `addresses` has the host of `address`. A member whose port changes stays the same process. */
+export function hasHostOf(addresses: readonly Address[], address: Address | undefined): boolean {
+  const hostOf = (one: Address): string => one.slice(0, one.lastIndexOf(":"));
+  return address !== undefined && addresses.some((one) => hostOf(one) === hostOf(address));
+}
+
 function isUsable(address: Address): boolean {
   const colon = address.lastIndexOf(":");
   const host = address.slice(0, Math.max(colon, 0));

@@ -1,7 +1,9 @@
 /** Logs what admission.ts has decided, on both sides of a call, and keeps it for `vivarium status`. It decides nothing. */
 import type { Address, Context, Millis } from "../actor.ts";
 import { cite } from "../base/manual.ts";
+import type { ServerDescription } from "../config.ts";
 import type { Denial } from "../protocol/admission-messages.ts";
+import type { QuorumConfig } from "../quorum/config.ts";
 import { REFUSAL_LIFETIME } from "../quorum/contacts.ts";
 import { usableAddresses } from "./addresses.ts";
 import type { ElectionHost } from "./host.ts";
@@ -38,10 +40,13 @@ export class AdmissionRecord {
     this.#log(cx, DENIED, server, whyDenied(server, { cause: "unlisted" }), from);
   }
 
-  /** A server that is no member has a newer configuration with this one, which may have missed a reconfig. */
-  onUnknownConfig(cx: Context, server: number): void {
-    const reason = `it is not listed here, and has a newer list of members. If it is a member, follow ${cite("missedReconfig")}`;
-    this.#host.contacts?.onRefused(cx.now, { kind: "unconfirmed", reason, server });
+  /** A server that is no member has the newer `config`. If this server is in it, it may have missed a reconfig. */
+  onUnknownConfig(cx: Context, server: number, config: QuorumConfig): void {
+    const { view, myId, contacts } = this.#host;
+    const own = view.electionAddressesOf(myId);
+    if (!config.members.get(myId)?.electionAddresses.some((address) => own.includes(address))) return;
+    const reason = "there is a newer list of members, with a line for this server";
+    contacts?.onRefused(cx.now, { kind: "newerList", reason, server });
     this.#log(cx, "ignoring the configuration of a server that is no member", server, reason);
   }
 
@@ -59,12 +64,16 @@ export class AdmissionRecord {
 
   /** Without `server`, the leader has admitted this server, and earlier refusals are out of date. */
   onAdmittedBy(server?: number): void {
-    for (const kind of ["unlisted", "notAdmitted"] as const) this.#host.contacts?.forget(kind, server);
+    for (const kind of ["unlisted", "notAdmitted", "newerList"] as const) this.#host.contacts?.forget(kind, server);
   }
 
   /** The lines of `vivarium status` about the ids that any caller can take. */
-  report(): string[] {
+  report({ admitsAnyCaller }: ServerDescription): string[] {
     const { view, myId, ensemble } = this.#host;
+    if (admitsAnyCaller === true)
+      return [
+        `Warning: all ids are unprotected, because this server has verifyMembers=false; see ${cite("unprotectedIds")}`,
+      ];
     if (!ensemble.verifyMembers) return [];
     const hasWildcard = (id: number): boolean =>
       view.configs().some(({ members, version }) => {

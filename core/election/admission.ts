@@ -11,7 +11,7 @@ import { encodeUtf8 } from "../jute/utf8.ts";
 import type { Denial, Verdict } from "../protocol/admission-messages.ts";
 import { formatKey } from "../protocol/admission-messages.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
-import { usableAddresses } from "./addresses.ts";
+import { hasHostOf, usableAddresses } from "./addresses.ts";
 import { AdmissionRecord } from "./admission-record.ts";
 import type { ElectionHost } from "./host.ts";
 import type { Answer } from "./questions.ts";
@@ -38,7 +38,7 @@ export class Admission {
   readonly #confirmed = new Map<number, { readonly key: Address; readonly address: Address }>();
   /** The callers that wait for each open question. */
   readonly #waiting = new Map<string, OnOutcome[]>();
-  /** The address in this server's greetings. It is kept after this server is removed from the configuration. */
+  /** The address in this server's greetings. */
   ownAddress: Address = "0.0.0.0:0" as Address;
 
   constructor(host: ElectionHost) {
@@ -49,6 +49,12 @@ export class Admission {
   }
 
   // This server as the caller
+
+  /** The last address is kept if the configuration has none for this server, or has a wildcard. */
+  updateOwnAddress(): void {
+    const listed = this.#host.view.electionAddressesOf(this.#host.myId).slice(0, 1);
+    this.ownAddress = usableAddresses([...listed, this.ownAddress])[0] ?? listed[0] ?? this.ownAddress;
+  }
 
   /** The key for a call to the member whose election address is `to`, on either of its ports. */
   keyFor(cx: Context, to: Address | undefined): Address | undefined {
@@ -68,15 +74,15 @@ export class Admission {
 
   // This server as the receiver
 
-  /** Whether `id` is a member whose calls need a confirmation. */
-  isChecked(id: number): boolean {
-    return this.isOn && addressesToAsk(id, this.#host.view.configs()).length > 0;
+  /** Whether a call of `id` still counts that was confirmed at `address`, or was not checked. */
+  stillCounts(id: number, address: Address | undefined): boolean {
+    const listed = this.isOn ? addressesToAsk(id, this.#host.view.configs()) : [];
+    return listed.length === 0 || hasHostOf(listed, address);
   }
 
-  /** Calls `then` once, which may be at once. The lines in `expected` count for an id that is no member. */
-  check(cx: Context, caller: Caller, expected: readonly QuorumConfig[], then: OnOutcome): void {
+  /** Asks at the lines in `configs`. Calls `then` once, which may be at once. */
+  check(cx: Context, caller: Caller, configs: readonly QuorumConfig[], then: OnOutcome): void {
     const { id, key } = caller;
-    const configs = this.#host.view.has(id) ? this.#host.view.configs() : expected;
     if (!configs.some((config) => config.has(id))) return then(cx, { cause: "unlisted" });
     const addresses = addressesToAsk(id, configs);
     if (addresses.length === 0) return then(cx, {});

@@ -165,7 +165,7 @@ export class Election implements ElectionParts {
     // The configuration is handled first: a server with an old one would wait for voters that are gone.
     if (this.looking || (this.bugs.gossipAdoptedWhileServing && this.#phase.kind !== "abstaining")) {
       const config = this.messenger.newerConfig(cx, from, sent);
-      if (!isBelieved && config?.has(this.host.myId) === true) this.links.admission.record.onUnknownConfig(cx, from);
+      if (!isBelieved && config !== undefined) this.links.admission.record.onUnknownConfig(cx, from, config);
       if (isBelieved && config !== undefined && this.host.onNewerConfig(cx, config, sent) && this.looking)
         return this.lookForLeader(cx);
     }

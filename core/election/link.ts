@@ -34,8 +34,8 @@ export class Link {
   from: Address | undefined;
   /** The address that this server has dialled. */
   to: Address | undefined;
-  /** The other end is at its member's listed address: this server has dialled that, or has had the call confirmed. */
-  isConfirmed = false;
+  /** The listed address that this server has dialled, or that has confirmed the call. */
+  confirmedAt: Address | undefined;
   /** Precedes the first notification. */
   verdict: Verdict | undefined;
   /** This server has sent a key, and has got no frame yet. A server that checks keys begins with a verdict. */

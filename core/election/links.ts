@@ -70,7 +70,7 @@ export class Links {
 
   start(): void {
     this.#running = true;
-    this.#updateOwnAddress();
+    this.admission.updateOwnAddress();
   }
 
   /** Keeps a link to every voter until {@link stopReconnecting}, and forgets which of them were down. */
@@ -145,14 +145,10 @@ export class Links {
     return this.#peers.get(id)?.link !== undefined;
   }
 
-  /** Called for every configuration, because a server may first have to dial after it is removed. */
-  #updateOwnAddress(): void {
-    this.admission.ownAddress = this.#host.view.electionAddressOf(this.#host.myId) ?? this.admission.ownAddress;
-  }
-
   /** Links to servers that no configuration names any more are closed. */
   viewChanged(cx: Context): void {
-    this.#updateOwnAddress();
+    // For every configuration, because a server may first have to dial after it is removed.
+    this.admission.updateOwnAddress();
     for (const peer of this.#peers.values()) {
       if (peer.id < 0 || this.#host.view.has(peer.id)) continue;
       this.#peers.delete(peer.id);
@@ -401,11 +397,11 @@ export class Links {
     // An election does not wait for a voter that is down.
     const known = this.#peers.get(id);
     if (known !== undefined) known.down = false;
-    this.admission.check(cx, { id, key }, [], (then, outcome) => {
+    this.admission.check(cx, { id, key }, this.#host.view.configs(), (then, outcome) => {
       if (link.state !== "confirming" || !this.#conns.has(link.conn)) return;
       then.resume(link.conn);
       if (outcome.cause === undefined || outcome.cause === "unlisted") {
-        link.isConfirmed = outcome.address !== undefined;
+        link.confirmedAt = outcome.address;
         link.verdict = key && { cause: outcome.cause };
         this.#accept(then, link, greeting, rest);
       } else this.#deny(then, link, id, outcome, key !== undefined);
@@ -416,13 +412,13 @@ export class Links {
   /** An address from a greeting is dialled only after the listed ones have failed. */
   #openDialled(cx: Context, link: Link, peer: RemotePeer): void {
     const listed = addressesOf(this.#host.view, peer.id, []);
-    link.isConfirmed = listed.includes(link.to!);
-    if (!link.isConfirmed && this.admission.isChecked(peer.id)) {
+    link.confirmedAt = listed.find((address) => address === link.to);
+    if (!this.admission.stillCounts(peer.id, link.confirmedAt)) {
       peer.advertised = [];
       this.#deny(cx, link, peer.id, { cause: "unanswered", address: listed[0] }, true);
       return this.#markDown(cx, peer, "unreachable");
     }
-    link.awaitsVerdict = link.isConfirmed;
+    link.awaitsVerdict = link.confirmedAt !== undefined;
     if (!this.#host.view.has(peer.id)) link.verdict = { cause: "unlisted" };
     this.#open(cx, link, peer);
   }
@@ -449,9 +445,9 @@ export class Links {
     else if (id >= 0) record.onUnlisted(cx, id, link.from ?? link.to);
   }
 
-  /** Closes a link that was opened before its id had an address here. Returns whether it has. */
+  /** Closes a link that was opened before its id had its present host here. Returns whether it has. */
   #dropUnconfirmed(cx: Context, peer: RemotePeer): boolean {
-    if (peer.link === undefined || peer.link.isConfirmed || !this.admission.isChecked(peer.id)) return false;
+    if (peer.link === undefined || this.admission.stillCounts(peer.id, peer.link.confirmedAt)) return false;
     this.#drop(cx, peer.link);
     peer.link = undefined;
     return true;

@@ -11,9 +11,19 @@ import type { Address, Millis } from "../actor.ts";
  * - `join`: the leader has refused a packet of a server that has named itself;
  * - `unconfirmed`: this server has not admitted a caller as a member (election/admission.ts);
  * - `unlisted`, `notAdmitted`: a member has not admitted this server, because it has no line for it, or another address;
+ * - `newerList`: a server that is not listed here has a newer configuration with this one;
  * - `protocol`: anything else, which a port scanner or a health check may cause too.
  */
-export type RefusalKind = "tls" | "login" | "sameId" | "join" | "unconfirmed" | "unlisted" | "notAdmitted" | "protocol";
+export type RefusalKind =
+  | "tls"
+  | "login"
+  | "sameId"
+  | "join"
+  | "unconfirmed"
+  | "unlisted"
+  | "notAdmitted"
+  | "newerList"
+  | "protocol";
 
 export interface ContactRefusal {
   readonly kind: RefusalKind;

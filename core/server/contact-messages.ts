@@ -114,9 +114,9 @@ export function withRefusals(waiting: Waiting, absent: readonly Member[], contac
   return { ...waiting, reason: sentences(waiting.reason, describeRefusals(others)) };
 }
 
-/** A member has not admitted this server. role-waits.ts words that. */
+/** This server and another disagree about who is a member. role-waits.ts words that. */
 export function isDenial({ kind }: ContactRefusal): boolean {
-  return kind === "unlisted" || kind === "notAdmitted";
+  return kind === "unlisted" || kind === "notAdmitted" || kind === "newerList";
 }
 
 function sentences(...parts: readonly (string | false | undefined)[]): string {

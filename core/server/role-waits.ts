@@ -26,7 +26,7 @@ export interface RoleFacts {
   readonly acceptedEpoch: number;
   /** Why the last write of an epoch failed. */
   readonly diskError: StorageError | undefined;
-  /** The members that have lately not admitted this server. */
+  /** The servers that have lately not admitted this one, or have shown it a newer list of members. */
   readonly denials: readonly ContactRefusal[];
 }
 
@@ -36,6 +36,7 @@ export type RoleWaitName =
   | "diskFull"
   | "diskError"
   | "noEpochLeft"
+  | "missedReconfig"
   | "notListed"
   | "notConfirmed"
   | "roleFails"
@@ -97,12 +98,22 @@ export const ROLE_WAITS: Readonly<Record<RoleWaitName, RoleWait>> = {
     command: STATUS,
     applies: ({ acceptedEpoch, failedRoles }) => acceptedEpoch >= EPOCH_MAX && failedRoles > 0,
   },
+  missedReconfig: {
+    kind: "failure",
+    says: "may have missed a reconfig",
+    cause: "A server that this member does not list has a newer list of members, which has this member.",
+    wayOut: `[Start a member that both list, or add the missing line](${linkTo("missedReconfig")}).`,
+    advice: `This server believes only the members that it lists. If the other one belongs to this ensemble, follow ${cite("missedReconfig")}. Otherwise correct that one's list`,
+    command: STATUS,
+    applies: ({ denials }) => denials.some(({ kind }) => kind === "newerList"),
+  },
   notListed: {
     kind: "failure",
-    says: "is not listed as a member by the others",
-    cause: "A member has no line for this server. It is new, was removed, or belongs to another ensemble.",
+    says: "is not listed by a member",
+    cause:
+      "A member has no line for this server. This server is new, was removed or belongs to another ensemble, or that member has missed a reconfig.",
     wayOut: `[Add it, or stop it](${linkTo("admission")}).`,
-    advice: `If it is to be a member of that ensemble, add it with "reconfig -add", or else to the members' files. Otherwise stop it. See ${cite("admission")}`,
+    advice: `If it is new, add it with "reconfig -add", or else to the members' files. If a reconfig has added it already, run the command on that member. Stop it only if it was removed, or belongs to another ensemble. See ${cite("admission")}`,
     command: STATUS,
     applies: ({ denials }) => denials.some(({ kind }) => kind === "unlisted"),
   },
@@ -153,7 +164,7 @@ export function whyNotServing(known: Waiting | undefined, facts: RoleFacts): Wai
   if (known !== undefined && diskError !== undefined)
     return { ...known, reason: `${known.reason}. Also, ${diskError.message}` };
   const name = NAMES.find((each) => ROLE_WAITS[each].applies(facts))!;
-  const isDenied = name === "notListed" || name === "notConfirmed";
+  const isDenied = name === "missedReconfig" || name === "notListed" || name === "notConfirmed";
   if (known !== undefined && !isDenied) return known;
   const { kind, says, advice, command } = ROLE_WAITS[name];
   const ofRole = isDenied ? describeDenials(denials) : lastRole && describeEnd(lastRole);

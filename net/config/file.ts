@@ -215,9 +215,11 @@ function configure(
   }
   const sources = { written, flags, variables: variables?.misspelt ?? [], place };
   reportMistypedProtections({ ...draft, isMember: inEnsemble }, sources, newDraft(), findings);
-  if (membership?.ensemble !== undefined && authenticatesMembers(draft, quorumAuth))
+  const isAuthenticated = authenticatesMembers(draft, quorumAuth);
+  if (membership?.ensemble !== undefined && isAuthenticated && !written.has("verifyMembers"))
     Object.assign(membership.ensemble, { verifyMembers: false });
-  const built = finish(draft, membership, report);
+  const admitsAnyCaller = membership?.ensemble?.verifyMembers === false && !isAuthenticated;
+  const built = finish(draft, membership, admitsAnyCaller, report);
   // After an error the draft is incomplete.
   if (findings.messages("error").length === 0) reportIdleKeys(draft, built, [...written.keys()], where, findings);
   return {
@@ -317,6 +319,7 @@ function check(draft: ConfigDraft, ensemble: boolean, complain: ReportError): vo
 function finish(
   draft: ConfigDraft,
   membership: Membership | undefined,
+  admitsAnyCaller: boolean,
   complain: ReportError,
 ): Omit<ServeConfig, "quorumAuth" | "where" | "properties" | "notes" | "warnings"> {
   const { tickTime } = draft.server;
@@ -351,6 +354,7 @@ function finish(
       dataDir,
       dataLogDir,
       clientPortListenBacklog: draft.backlog,
+      ...(admitsAnyCaller && { admitsAnyCaller }),
     }),
   };
   return {

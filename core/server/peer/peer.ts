@@ -223,7 +223,7 @@ export class Peer implements Actor, PortServer {
       refused: isServing ? describeRefusals(contacts.refusals.filter(({ kind }) => kind !== "protocol")) : undefined,
       acceptedLoss: this.#parts.lineage.loss,
       passwords: isServing ? this.passwords.report(active!.role.describe().leader!, (id) => this.view.has(id)) : [],
-      unprotected: this.#life.election.links.admission.record.report(),
+      unprotected: this.#life.election.links.admission.record.report(this.config.description),
       hasPublicPasswords: this.passwords.state?.isSecret === false,
       lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,

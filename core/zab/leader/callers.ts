@@ -1,8 +1,9 @@
 /**
  * The connections to a leader between their FOLLOWERINFO and their admission (election/admission.ts). Until then they
- * get no epoch and no data, and count in no quorum.
+ * get no epoch and no data, and count in no quorum. A learner loses its admission if a reconfig gives its id another host.
  */
 import type { Address, Context, Millis } from "../../actor.ts";
+import { hasHostOf } from "../../election/addresses.ts";
 import type { Caller } from "../../election/admission.ts";
 import { addressesToAsk } from "../../election/admission.ts";
 import { EARLY_LEARNERS_MAX } from "../../limits.ts";
@@ -29,7 +30,12 @@ export class Callers {
   /** The members before and after the last authorized reconfig, even if it has failed for lack of a quorum. */
   #expected: readonly QuorumConfig[] = [];
   readonly #kept = new Map<LearnerLink, Claim & { readonly until: Millis }>();
-  readonly #confirmedAt = new WeakMap<LearnerLink, Address | undefined>();
+  /** With the addresses that have confirmed each call. */
+  readonly #admitted = new Map<LearnerLink, Caller & { readonly addresses: Address[] }>();
+  /** The configuration with which {@link takeMoved} has last compared them. */
+  #compared: QuorumConfig | undefined;
+  /** How many learners are being asked for at the new hosts of a reconfig. */
+  askedAtNewHosts = 0;
 
   constructor(host: RoleHost, table: LearnerTable) {
     this.#host = host;
@@ -40,13 +46,14 @@ export class Callers {
   check(cx: Context, link: LearnerLink, claim: Claim): void {
     const { admission, view } = this.#host;
     if (!admission.isOn) return claim.admit(cx);
-    const [expected, wasMember] = [this.#expected, view.has(claim.id)];
-    admission.check(cx, claim, expected, (then, outcome) => {
+    const configsNow = (): readonly QuorumConfig[] => (view.has(claim.id) ? view.configs() : this.#expected);
+    const configs = configsNow();
+    admission.check(cx, claim, configs, (then, outcome) => {
       if (link.state !== "arriving") return;
       // The line that was asked may no longer count.
-      if (expected !== this.#expected || wasMember !== view.has(claim.id)) return this.check(then, link, claim);
+      if (configs !== configsNow()) return this.check(then, link, claim);
       if (outcome.cause !== undefined) return this.#deny(then, link, claim, outcome);
-      this.#confirmedAt.set(link, outcome.address);
+      this.#admitted.set(link, { id: claim.id, key: claim.key, addresses: outcome.address ? [outcome.address] : [] });
       admission.record.onAdmitted(claim.id);
       claim.admit(then);
     });
@@ -70,10 +77,13 @@ export class Callers {
   expect(cx: Context, wanted: QuorumConfig): LearnerLink[] {
     const { view } = this.#host;
     this.#expected = [view.current, wanted];
-    const others = this.#table.links.filter((link) => {
-      const addresses = view.has(link.id) ? [] : addressesToAsk(link.id, [wanted]);
-      return addresses.length > 0 && !addresses.includes(this.#confirmedAt.get(link)!);
-    });
+    const others: LearnerLink[] = [];
+    for (const [link, caller] of this.#admitted) {
+      const listed = addressesToAsk(caller.id, [wanted]);
+      if (listed.length === 0 || caller.addresses.some((address) => listed.includes(address))) continue;
+      if (!view.has(caller.id)) others.push(link);
+      else if (!this.#isListedIn(wanted, link)) this.#askAtNewHost(cx, caller, wanted);
+    }
     for (const [link, claim] of this.#kept) {
       if (!wanted.has(claim.id)) continue;
       this.#kept.delete(link);
@@ -82,12 +92,40 @@ export class Callers {
     return others;
   }
 
+  /** The new host may be another name of the same one. */
+  #askAtNewHost(cx: Context, caller: Caller & { readonly addresses: Address[] }, wanted: QuorumConfig): void {
+    this.askedAtNewHosts++;
+    this.#host.admission.check(cx, caller, [wanted], (_then, { cause, address }) => {
+      this.askedAtNewHosts--;
+      if (cause === undefined && address !== undefined) caller.addresses.push(address);
+    });
+  }
+
+  /** Whether `link` would keep its admission after the last authorized reconfig. */
+  staysAdmitted(link: LearnerLink): boolean {
+    return this.#expected.slice(-1).every((wanted) => this.#isListedIn(wanted, link));
+  }
+
+  /** The learners whose id has got another host since the last call. */
+  takeMoved(): readonly LearnerLink[] | undefined {
+    const { current } = this.#host.view;
+    if (current === this.#compared) return undefined;
+    this.#compared = current;
+    return [...this.#admitted.keys()].filter((link) => !this.#isListedIn(current, link));
+  }
+
+  #isListedIn(config: QuorumConfig, link: LearnerLink): boolean {
+    const listed = addressesToAsk(link.id, [config]);
+    return listed.length === 0 || this.#admitted.get(link)!.addresses.some((address) => hasHostOf(listed, address));
+  }
+
   onPingTime(cx: Context): void {
     for (const [link, { until }] of this.#kept) if (cx.now >= until) this.#close(cx, link);
   }
 
   forget(link: LearnerLink): void {
     this.#kept.delete(link);
+    this.#admitted.delete(link);
   }
 
   #close(cx: Context, link: LearnerLink): void {

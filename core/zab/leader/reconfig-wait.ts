@@ -2,7 +2,7 @@
  * Holds a reconfig whose new quorum needs servers that it adds. Those are admitted only by that request (callers.ts), so
  * they cannot be synchronized before it. It is prepared once they are, or after initLimit, and then fails as in Apache.
  *
- * Only the requests that must not overtake it wait with it.
+ * Only the requests that must not overtake it wait with it. Those of another session shorten the wait.
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -15,9 +15,10 @@ import type { RoleHost } from "../role.ts";
 import type { LearnerLink } from "./learner-link.ts";
 
 export interface Joiners {
+  mayReconfigure(request: Request): boolean;
   /** Admits the servers that `request` adds, and returns its configuration. Undefined if it fails for another cause. */
   expect(cx: Context, request: Request, body: Reader): QuorumConfig | undefined;
-  /** Whether `wanted` has no quorum yet, and would have one with those servers. */
+  /** Whether `wanted` has no quorum yet, and would have one with those servers, or a member's new address is being asked. */
   areAwaited(cx: Context, wanted: QuorumConfig): boolean;
 }
 
@@ -27,7 +28,7 @@ interface Waiting {
   readonly link: LearnerLink | undefined;
   readonly body: () => Reader;
   readonly bytes: number;
-  readonly until: Millis;
+  until: Millis;
   readonly submit: (cx: Context, body: Reader) => void;
   /** Of a reconfig that is the oldest entry. */
   wanted?: QuorumConfig | undefined;
@@ -50,8 +51,9 @@ export class ReconfigWait {
   }
 
   /** Whether `request` has to go through {@link add}. */
-  concerns({ type, session }: Request, link: LearnerLink | undefined): boolean {
-    if (type === OpCode.reconfig) return this.#isOn;
+  concerns(asked: Request, link: LearnerLink | undefined): boolean {
+    const { type, session } = asked;
+    if (type === OpCode.reconfig && this.#isOn && this.#joiners.mayReconfigure(asked)) return true;
     if (this.#queue.length === 0) return false;
     // Apache's learners expect their requests to commit in order, and SYNC has no id.
     const isOrdered = ({ request }: Waiting): boolean =>
@@ -73,24 +75,28 @@ export class ReconfigWait {
     const until = cx.now + ensemble.initLimit * config.tickTime;
     this.#queue.push({ request, link, body: () => new Reader(copy, 0, copy.length, lengthMax), bytes, until, submit });
     this.#bytes += bytes;
+    const isOwn = this.#queue.some(
+      (one) => one.request.type === OpCode.reconfig && one.request.session === request.session,
+    );
     const isFull = this.#queue.length > 1 && this.#bytes > BUDGET_SHARE * state.limits.writesInFlightBytes;
-    if (isFull || request.type === OpCode.closeSession) this.end(cx);
-    else this.advance(cx);
+    if (isFull || (isOwn && request.type === OpCode.closeSession)) return this.end(cx);
+    // That client's pings wait too. With the shortest session timeout, it gives them two thirds of a tick.
+    if (!isOwn) for (const one of this.#queue) one.until = Math.min(one.until, cx.now + Math.ceil(config.tickTime / 2));
+    this.advance(cx);
   }
 
   /** Submits what need not wait any longer. Returns whether there was any. */
   advance(cx: Context): boolean {
     const oldest = this.#queue[0];
-    while (this.#queue.length > 0 && !this.#waits(cx, this.#queue[0]!)) this.#submitOldest(cx);
+    for (let entry = oldest; entry !== undefined && !this.#waits(cx, entry); entry = this.#queue[0])
+      this.#submit(cx, entry);
     return oldest !== this.#queue[0];
   }
 
   /** Submits everything now. */
   end(cx: Context): void {
-    while (this.#queue.length > 0) {
-      this.#waits(cx, this.#queue[0]!);
-      this.#submitOldest(cx);
-    }
+    for (const entry of this.#queue) entry.until = cx.now;
+    this.advance(cx);
   }
 
   /** A client resumes `session`. The requests of its last connection must not take effect after those of the next. */
@@ -113,6 +119,8 @@ export class ReconfigWait {
     if (entry.request.type !== OpCode.reconfig) return false;
     const isNew = entry.wanted === undefined;
     entry.wanted ??= this.#joiners.expect(cx, entry.request, entry.body());
+    // `expect` may have disconnected the learner that has forwarded it.
+    if (entry !== this.#queue[0]) return false;
     const waits = entry.wanted !== undefined && cx.now < entry.until && this.#joiners.areAwaited(cx, entry.wanted);
     if (waits && isNew) {
       cx.facts.mark?.("reconfigHeld");
@@ -121,10 +129,11 @@ export class ReconfigWait {
     return waits;
   }
 
-  #submitOldest(cx: Context): void {
-    const { bytes, body, submit } = this.#queue.shift()!;
-    this.#bytes -= bytes;
-    submit(cx, body());
+  #submit(cx: Context, entry: Waiting): void {
+    if (entry !== this.#queue[0]) return;
+    this.#queue.shift();
+    this.#bytes -= entry.bytes;
+    entry.submit(cx, entry.body());
   }
 
   verify({ requests }: InFlight): void {

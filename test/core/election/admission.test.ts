@@ -157,6 +157,79 @@ test.each([1, 3])("member %i learns that a reconfig has moved its election port 
   serve(...ensemble.names);
 });
 
+test("a member joins whose own file has its address, where the stored list has a wildcard", () => {
+  const members = lines(1, 2, 3).replace("server1:2888:3888", "0.0.0.0:2888:3888");
+  const { ensemble, probe, serve } = deploy(
+    3,
+    { server2: { members }, server3: { members } },
+    { reconfigEnabled: true },
+  );
+  serve("server2", "server3");
+  probe.wait(100);
+  serve(...ensemble.names);
+});
+
+describe("a reconfig that gives a running member another host", () => {
+  const moved = { op: "reconfig", joining: memberLine(1, true).replace("server1:2888", "elsewhere:2888") };
+  function start() {
+    const deployed = deploy(3, {}, { reconfigEnabled: true });
+    deployed.serve(...deployed.ensemble.names);
+    return { ...deployed, admin: deployed.probe.connect("server3").handshake({ timeOut: 2000 }) };
+  }
+
+  test("ends the votes of the old host", () => {
+    const { ensemble, probe, admin } = start();
+    admin.call(moved);
+    ensemble.crash("server2");
+    admin.send({ op: "create", path: "/a" });
+    probe.wait(3000);
+    expect(admin.unread).toBe(0);
+    expect(ensemble.leader()).toBeUndefined();
+  });
+
+  test("fails if the new quorum would need the old host", () => {
+    const { ensemble, probe, admin } = start();
+    ensemble.crash("server2");
+    probe.wait(20);
+    admin.call(moved, Code.NEWCONFIGNOQUORUM);
+  });
+
+  test("keeps its clients if that is another name of its host", () => {
+    const { ensemble, probe, admin } = start();
+    ensemble.world.network.listen("elsewhere:3888", ensemble.host("server1"), "election");
+    const client = probe.connect("server1").handshake();
+    admin.call(moved);
+    client.call({ op: "create", path: "/a" });
+  });
+
+  test("does not stop the leader if that member was removed, and forwards the request", () => {
+    const { ensemble, probe } = start();
+    const client = probe.connect("server1").handshake();
+    client.call({ op: "reconfig", leaving: "1" });
+    client.send(moved);
+    probe.wait(100);
+    expect(ensemble.leader()).toBe("server3");
+  });
+});
+
+test("a member that has missed a reconfig, and lists no running member, says so before any other advice", () => {
+  const { ensemble, probe, serve, status } = deploy(4, listing([1, 2, 3]), { reconfigEnabled: true });
+  serve("server1", "server2", "server3");
+  probe.wait(100);
+  ensemble.crash("server1");
+  ensemble.start("server4");
+  probe
+    .connect("server3")
+    .handshake()
+    .call({ op: "reconfig", joining: memberLine(4, true), leaving: "2" });
+  probe.wait(100);
+  for (const host of ["server2", "server3"]) ensemble.crash(host);
+  ensemble.start("server1");
+  probe.wait(2000);
+  expect(status("server1").waiting).toMatchObject({ name: "missedReconfig", command: "vivarium status zoo.cfg" });
+  serve("server1", "server3", "server4");
+});
+
 describe("a reconfig whose quorum needs its joiner", () => {
   const add = (id) => ({ op: "reconfig", joining: memberLine(id, true) });
   /** Of the voters 1 to 3, the first is down. So a fourth is needed for the new quorum. */
@@ -204,7 +277,7 @@ describe("a reconfig whose quorum needs its joiner", () => {
     ensemble.start("server4");
     probe.wait(1000);
     const [admin, other] = [at("server3"), at("server2")];
-    ensemble.strike({ kind: "slowDisk", host: "server4", by: 60, lasts: 1000 });
+    ensemble.strike({ kind: "slowDisk", host: "server4", by: 10, lasts: 1000 });
     admin.send(add(4));
     while (!ensemble.united(["server4"]) && admin.unread === 0) {
       expect(ensemble.host("server3").actor.view.pending).toBe(false);
@@ -221,6 +294,16 @@ describe("a reconfig whose quorum needs its joiner", () => {
     expect(errorIn(admin.frame("the reply to reconfig"))).toBe(Code.NEWCONFIGNOQUORUM);
     ensemble.start("server4");
     expect(ensemble.settle(2000, ["server4"])).toBe(true);
+  });
+
+  test("waits only briefly once another session has to wait behind it", () => {
+    const { probe, at } = needsFourth();
+    const other = at("server2");
+    at("server2").send(add(4)).send({ op: "sync", path: "/" });
+    probe.wait(20);
+    const since = probe.now;
+    other.call({ op: "sync", path: "/" });
+    expect(probe.now - since).toBeLessThan(66);
   });
 
   test("ends before its session is resumed", () => {

@@ -107,10 +107,7 @@ test.each([
   ],
   ["a report has durable epochs", around(PeerElectionHost, "report", (report) => ({ ...report(), acceptedEpoch: 9 }))],
   ["names the epoch of its leader", returning(Election, "setVoteEpoch")],
-  [
-    "LEADING if and only if",
-    around(Messenger, "send", (send, _, cx, id, state, ...rest) => send(cx, id, state && 2, ...rest)),
-  ],
+  ["LEADING if and only if", around(Messenger, "encode", (encode, _, state, ...rest) => encode(state && 2, ...rest))],
   [
     "has sent it votes of one round",
     around(
