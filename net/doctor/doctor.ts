@@ -1,4 +1,4 @@
-/** `vivarium doctor`: checks a configuration with its data directory, key stores and ports. Writes nothing. */
+/** `vivarium doctor`: checks a configuration with its data directory, key stores, ports and members. Writes nothing. */
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
@@ -22,6 +22,7 @@ import { freeSpaceFindings, volumeWarnings } from "../directories/volume-size.ts
 import { storesOf } from "../tls/settings.ts";
 import { checkTls } from "./certificates.ts";
 import { dryRunRecovery } from "./dry-run.ts";
+import { checkMemberLists } from "./member-lists.ts";
 import { readServerId } from "../config/server-id.ts";
 import { whyVolatile } from "./volatile.ts";
 
@@ -38,7 +39,13 @@ const TRUST_NOT_NEEDED =
   "this server has a snapshot, so remove the setting from its configuration. With it, a start may not notice that the snapshots are lost";
 
 export async function diagnose(file: string, env: Environment, variables?: Variables): Promise<Diagnosis> {
-  const checks = { configuration: new Findings(), data: new Findings(), tls: new Findings(), ports: new Findings() };
+  const checks = {
+    configuration: new Findings(),
+    data: new Findings(),
+    tls: new Findings(),
+    ports: new Findings(),
+    members: new Findings(),
+  };
   const origin = { name: path.basename(file), file: path.resolve(file), env, variables };
   const config = checks.configuration.attempt(() => inspectConfig(readTextFile(file), origin, checks.configuration));
   if (config !== undefined) {
@@ -47,6 +54,7 @@ export async function diagnose(file: string, env: Environment, variables?: Varia
     checkBackupUser(config, checks.configuration);
     await checkTls(config, checks.tls);
     await checkPorts(config, checks.ports);
+    await checkMemberLists(config, checks.members);
   }
   const findings = Object.entries(checks).flatMap(([check, { all }]) => all.map((finding) => ({ check, ...finding })));
   return { ok: findings.every(({ severity }) => severity === "warning" || severity === "note"), findings };
