@@ -5,7 +5,7 @@ import { productModules, QUICK_LOADING } from "./vitest.config.ts";
 const ALONE = ["test/interop/{chaos,chaos-partitioner,kerberos,probes,replay-real,testing}.interop.ts"];
 /** About half of the time. CI runs these in a part of their own. */
 const ENSEMBLES = [
-  "test/interop/{bad-peers,histories,mixed,passwords,procedures,reconfig,repair,run-page,run-page-edits,run-page-selection,runbooks,samples,undo,upgrade}.interop.ts",
+  "test/interop/{admission,bad-peers,histories,mixed,passwords,procedures,reconfig,repair,run-page,run-page-edits,run-page-selection,runbooks,samples,undo,upgrade}.interop.ts",
 ];
 
 /** Real clients, real data and real crashes: `npm run test:interop`. Needs what `.ci/packages` installs. */
