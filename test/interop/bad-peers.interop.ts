@@ -83,8 +83,7 @@ test(
       greeting,
       Buffer.concat([impostor, int(-1)]),
       Buffer.concat([impostor, int(40), Buffer.alloc(40, 0xff)]),
-      // FOLLOWERINFO from an unknown id, and one with a huge buffer length. (A member's id would be valid: its sender
-      // replaces that member, as after a restart.)
+      // FOLLOWERINFO from an unknown id, and one with a huge buffer length.
       Buffer.concat([int(11), long(0), int(20), long(77), int(0x10000), long(0), int(-1)]),
       Buffer.concat([int(11), long(0), int(0x7fff_fff0)]),
       Buffer.concat([int(3), long(1), int(-1), int(-1)]),

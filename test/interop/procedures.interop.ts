@@ -319,10 +319,11 @@ describe("resizing an ensemble", () => {
     const site = await prepare(5);
     site.configure(site.members[0], []);
     await resize(site, async (step, member, after) => {
+      if (step === "add" && after.length > 2) return site.addByRestarts(member, after);
       if (step === "remove") await site.empty(member);
       else {
         site.configure(member, after);
-        await (after.length === 2 ? site.start(member) : site.serve(member));
+        await site.start(member);
       }
       const others = after.filter((each) => each !== member);
       // One of two has no quorum.
@@ -413,13 +414,18 @@ describe("recovering after a quorum lost its data", () => {
   });
 
   fullTest("the ensemble recovers from a reconfig that its new voter never acknowledged", async () => {
-    const site = await prepare(2, { ...RECONFIG, syncLimit: 100 });
-    const [one, two] = site.members;
+    const site = await prepare(4, { ...RECONFIG, syncLimit: 100 });
+    const [one, two, ...absent] = site.members;
     site.configure(one, [one]);
+    site.configure(two, [one, two]);
     await site.serve(one);
     await write(one, "kept", 20);
-    await site.serve(two);
+    await site.start(two);
     const admin = await connect(`127.0.0.1:${one.clientPort}`, { auth: [{ scheme: "digest", auth: "super:adm" }] });
+    // A reconfig that fails for lack of a quorum admits the new voter, so that it has the data before it is paused.
+    const joining = [two, ...absent].map((member) => Ensemble.lineOf(member));
+    await expect(admin.reconfig({ joining })).rejects.toMatchObject({ code: "NEWCONFIGNOQUORUM" });
+    await site.serve(two);
     two.pause();
     const reply = admin.reconfig({ joining: [Ensemble.lineOf(two)] }).then(
       () => "committed",
@@ -440,7 +446,7 @@ describe("recovering after a quorum lost its data", () => {
       await site.acceptLoss(one);
     } else {
       // Its rewritten files no longer list it.
-      site.configure(two, site.members);
+      site.configure(two, [one, two]);
       await site.serve(two);
     }
     await site.expectServed([one], { kept: 20 });

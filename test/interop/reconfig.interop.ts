@@ -73,7 +73,7 @@ test.each([
     await verify([one, two, three]);
 
     four.launch();
-    await ensemble.awaitServing(TIMEOUT, [four]);
+    await until("the joiner listens", () => four.listens(), TIMEOUT);
     await admin.reconfig({ joining: [Ensemble.lineOf(four)] });
     await verify([one, two, three, four]);
 

@@ -120,14 +120,17 @@ runbookTest(
     await write(one, "kept", 20);
     expect(await restart.run(site, one, STATUS)).toMatch(/Mode: (leader|follower)/);
 
-    expect(await reconfig.run(site, joiner, "vivarium doctor zoo.cfg")).toContain("Check passed");
+    expect(await reconfig.run(site, joiner, "vivarium doctor zoo.cfg")).toMatch(/no line server\.3[^]*Check passed/);
     const server = reconfig.start(site, joiner, "vivarium serve zoo.cfg");
-    await awaitServer(server, joiner.clientPort);
     const isRewritten = (): boolean => fs.readFileSync(joiner.configFile, "utf8").includes("dynamicConfigFile");
     await until("the new member has the leader's list", isRewritten, TIMEOUT);
-    expect(await restart.run(site, joiner, STATUS)).toContain("Mode: follower");
+    const isRefused = async () => (await fourLetterWord(joiner.clientPort, "srvr why"))?.includes("notListed");
+    await until("the new member is not listed", isRefused, TIMEOUT);
+    expect(await restart.run(site, joiner, STATUS, { code: 1 })).toContain("Name: notListed");
     const variables = { SERVERS: `127.0.0.1:${one.clientPort}` };
     await reconfig.run(site, joiner, 0, { variables });
+    await awaitServer(server, joiner.clientPort);
+    expect(await restart.run(site, joiner, STATUS)).toContain("Mode: follower");
     expect(await reconfig.run(site, joiner, 2, { variables })).toContain(Ensemble.lineOf(joiner));
 
     await server.stop();

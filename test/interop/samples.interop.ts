@@ -150,8 +150,7 @@ describe.each(sample(SAMPLES))("with the $name settings", (chosen) => {
     await site.start(two);
     await site.relist([one], [one, two]);
     await site.serve(one, two);
-    await site.serve(three);
-    await site.relist([one, two], site.members);
+    await site.addByRestarts(three, site.members);
     await expectServedWithoutLoss(site);
   });
 
@@ -243,7 +242,7 @@ describe.each(sample(SAMPLES))("with the $name settings", (chosen) => {
     const [one, two, three, joiner] = site.members;
     const voters = [one, two, three];
     await found(site, chosen, voters);
-    await site.serve(joiner);
+    await site.start(joiner);
     const leader = await site.ensemble.awaitLeader(TIMEOUT);
     const others = site.members.filter((member) => member !== leader);
     await crashDuringReconfig(leader, others, Ensemble.lineOf(joiner));

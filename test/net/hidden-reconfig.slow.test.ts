@@ -6,7 +6,8 @@ import { eventually, leaderFirst, startAll, threeSites } from "./site.ts";
 
 test("after a snapshot and a restart, a member does not lead the members that were replaced", async () => {
   const lines = ["reconfigEnabled=true", "standaloneEnabled=false", "skipACL=yes", "snapCount=10", "tickTime=200"];
-  const sites = await threeSites(lines, { ids: [1, 2] });
+  // The removed member has to go on following, so that it takes a snapshot after the reconfigs.
+  const sites = await threeSites([...lines, "verifyMembers=false"], { ids: [1, 2] });
   const [first, second] = sites;
   const members = fs.readFileSync(first.file, "utf8").match(/^server\..*/gm);
   await startAll(sites);

@@ -2,114 +2,25 @@
 import dns from "node:dns/promises";
 import fs from "node:fs";
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { digestId } from "../../core/auth/providers.ts";
 import { diagnose } from "../../net/doctor/doctor.ts";
 import { modeOf } from "../../real/servers/four-letter-word.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { readPage } from "../docs/pages.ts";
-import { eventually, leaderFirst, Site, startAll } from "./site.ts";
-import { issue, keyStoreOf, pemOf } from "./tls/issue.ts";
-
-type Role = "participant" | "observer";
-
-const SUPER_USER = "super:secret";
-const RECONFIG = [
-  "reconfigEnabled=true",
-  "standaloneEnabled=false",
-  `DigestAuthenticationProvider.superDigest=${digestId(SUPER_USER, "SHA1")}`,
-];
-const CA = issue("ca", undefined, { isCa: true });
-const TLS = ["sslQuorum=true", "ssl.quorum.keyStore.location=./own.pem", "ssl.quorum.trustStore.location=./ca.pem"];
-
-class Member extends Site {
-  readonly id: number;
-  role: Role = "participant";
-  readonly #settings: string;
-  #quorumAddress = "";
-  #clientAddress = "";
-
-  constructor(id: number, settings: readonly string[]) {
-    super("preAllocSize=64", ...settings);
-    this.id = id;
-    this.withId(id).withoutClientPort();
-    this.#settings = fs.readFileSync(this.file, "utf8");
-  }
-
-  get line(): string {
-    return `server.${this.id}=${this.#quorumAddress}:${this.role};${this.#clientAddress}`;
-  }
-
-  /** With a certificate that names only this host. */
-  moveTo(host: string): Promise<this> {
-    this.write("ca.pem", pemOf([CA]));
-    this.write("own.pem", keyStoreOf([issue("member", CA, { hosts: [host] })]));
-    return this.takeNewAddress(host);
-  }
-
-  async takeNewAddress(host = "127.0.0.1"): Promise<this> {
-    this.#quorumAddress = `${host}:${await freePort()}:${await freePort()}`;
-    this.#clientAddress = `127.0.0.1:${await freePort()}`;
-    return this;
-  }
-
-  configure(members: readonly Member[]): this {
-    this.write("zoo.cfg", this.#settings);
-    return this.add(...members.map(({ line }) => line));
-  }
-
-  async serve(members: readonly Member[]): Promise<void> {
-    await this.configure(members).start();
-    await eventually(async () => expect(modeOf(await this.word("srvr")), this.log).toBeDefined());
-  }
-}
-
-async function startWithData(settings: readonly string[], ids: readonly number[] = [1, 2, 3]): Promise<Member[]> {
-  const place = (member: Member) =>
-    settings.includes(TLS[0]) ? member.moveTo(`zk${member.id}.test`) : member.takeNewAddress();
-  const members = await Promise.all(ids.map((id) => place(new Member(id, settings))));
-  await startAll(members.map((member) => member.configure(members)));
-  const zk = await members[0]!.connect();
-  await zk.create("/kept", null);
-  await zk.close();
-  return members;
-}
+import { expectServed, Member, RECONFIG, reconfig, type Role, startWithData, TLS } from "./member.ts";
+import { eventually, leaderFirst, startAll } from "./site.ts";
 
 async function leaderOf(members: readonly Member[]): Promise<Member> {
   return (await leaderFirst(members))[0] as Member;
 }
 
-async function restartOthers(members: readonly Member[], changed: Member): Promise<void> {
-  const leaderLast = (await leaderFirst(members)).toReversed() as Member[];
-  for (const member of leaderLast.filter((each) => each !== changed)) {
+async function restartOthers(members: readonly Member[], changed: Member, whileStopped?): Promise<void> {
+  const others = members.filter((member) => member !== changed);
+  const modes = await Promise.all(others.map(async (member) => modeOf(await member.word("srvr"))));
+  const leader = others[modes.indexOf("leader")];
+  for (const member of others.toSorted((a, b) => Number(a === leader) - Number(b === leader))) {
     await member.server.stop();
+    await whileStopped?.(member);
     await member.serve(members);
-  }
-}
-
-/** Adds or removes `changed`, so that `members` result. The page says to repeat the command if its reply is lost. */
-async function reconfig(members: readonly Member[], changed: Member): Promise<void> {
-  await eventually(async () => {
-    const zk = await members.find((member) => member !== changed)!.connect();
-    try {
-      await zk.addAuth("digest", SUPER_USER);
-      await zk.reconfig(members.includes(changed) ? { joining: [changed.line] } : { leaving: [changed.id] });
-    } finally {
-      await zk.close();
-    }
-  });
-}
-
-/** Each member has its role and the whole list, and commits a write to the node from before the change. */
-async function expectServed(members: readonly Member[]): Promise<void> {
-  for (const member of members) {
-    await eventually(async () => {
-      expect(modeOf(await member.word("srvr"))).toMatch(member.role === "observer" ? /observer/ : /leader|follower/);
-      const listed = (await member.word("conf")).match(/^server\..*$/gm);
-      expect(listed?.toSorted()).toEqual(members.map(({ line }) => line));
-      const zk = await member.connect();
-      await zk.setData("/kept", null);
-      await zk.close();
-    });
   }
 }
 
@@ -117,13 +28,13 @@ describe.each(["restarts", "reconfig"] as const)("changing members by %s", (meth
   const settings = method === "reconfig" ? RECONFIG : [];
   const tellOthers = method === "reconfig" ? reconfig : restartOthers;
 
-  async function changeRole(members: readonly Member[], member: Member, role: Role): Promise<void> {
+  async function changeRole(members: readonly Member[], member: Member, role: Role, whileStopped?): Promise<void> {
     member.role = role;
     if (method === "restarts") {
       await member.server.stop();
       await member.serve(members);
     }
-    await tellOthers(members, member);
+    await tellOthers(members, member, whileStopped);
     await expectServed(members);
   }
 
@@ -131,12 +42,14 @@ describe.each(["restarts", "reconfig"] as const)("changing members by %s", (meth
     const members = await startWithData(settings);
     const added = await new Member(4, settings).takeNewAddress();
     added.role = "observer";
+    const serveWithout = (...absent: Member[]) => leaderFirst(members.filter((member) => !absent.includes(member)));
     members.push(added);
-    await added.serve(members);
-    await tellOthers(members, added);
+    if (method === "reconfig") await added.wait(members, "notListed");
+    await tellOthers(members, added, (stopped) => serveWithout(stopped, added));
+    if (method === "restarts") await added.serve(members);
     await expectServed(members);
 
-    await changeRole(members, added, "participant");
+    await changeRole(members, added, "participant", serveWithout);
     const demoted = await leaderOf(members);
     await changeRole(members, demoted, "observer");
 
@@ -155,7 +68,7 @@ describe.each(["restarts", "reconfig"] as const)("changing members by %s", (meth
     if (method === "reconfig") fs.renameSync(moved.path("data/version-2"), moved.path("old"));
     await leaderFirst(others);
     await moved.takeNewAddress();
-    await moved.serve(members);
+    await moved.wait(members, method === "reconfig" ? "notListed" : "notConfirmed");
     await tellOthers(members, moved);
     await expectServed(members);
   });
@@ -248,8 +161,13 @@ describe("with TLS, and certificates that name only hosts", () => {
     expect(modeOf(await added.word("srvr"))).toBeUndefined();
   });
 
-  test.each([1, 3])("after a reconfig, member %i is replaced with a list of itself and one other", async (id) => {
-    const members = await startWithData(SETTINGS.reconfig);
+  test.each([
+    [1, "with"],
+    [3, "with"],
+    [1, "without"],
+    [3, "without"],
+  ])("after a reconfig, member %i is replaced with a list of itself and one other, %s TLS", async (id, tls) => {
+    const members = await startWithData(tls === "with" ? SETTINGS.reconfig : RECONFIG);
     const replaced = members[id - 1];
     await reconfig(members, members[1]);
     await replaced.server.stop();
@@ -271,7 +189,7 @@ describe("a voter that crashes before it has stored the reconfig that adds it", 
     const zk = await old[0]!.connect();
     await zk.create("/kept", null);
     await zk.close();
-    await added.serve(members);
+    await added.wait(members, "notListed");
     await eventually(() => expect(fs.readFileSync(added.file, "utf8")).toContain("dynamicConfigFile"));
     const earlier = fs.readFileSync(added.file);
     await reconfig(members, added);
@@ -319,6 +237,7 @@ test("doctor passes beside a running member, with the findings that upgrading.md
     const { ok, findings } = await diagnose(member.file, {});
     const printed = findings.map(({ severity, message }) => withoutNumbers(severity.padEnd(8) + message));
     expect(printed).toEqual(expect.arrayContaining(shown.map(withoutNumbers)));
+    expect(findings.filter(({ check }) => check === "members")).toEqual([]);
     expect(ok).toBe(true);
   }
 });

@@ -225,8 +225,7 @@ describe("a session survives", () => {
     await site.relist([one], [one, two]);
     await site.serve(one, two);
     await owner.expectKept([one, two]);
-    await site.serve(three);
-    await site.relist([one, two], site.members);
+    await site.addByRestarts(three, site.members);
     await site.serve(...site.members);
     await owner.expectKept();
 

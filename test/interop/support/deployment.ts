@@ -78,7 +78,7 @@ export class Deployment {
   }
 
   /** Writes a new zoo.cfg. Without `listed` members it is a standalone server's. */
-  configure(member: Member, listed: readonly Member[], settings: Settings = {}): void {
+  configure(member: Member, listed: readonly Member[], settings: Settings = {}, observer?: Member): void {
     const { dataDir, clientPort, directory } = member;
     const all = {
       ...DEFAULTS,
@@ -91,7 +91,8 @@ export class Deployment {
     };
     const lines = linesOf(all);
     for (const name of fs.readdirSync(directory)) if (name.startsWith("zoo.cfg")) fs.rmSync(path.join(directory, name));
-    fs.writeFileSync(member.configFile, [...lines, ...listed.map((each) => Ensemble.lineOf(each)), ""].join("\n"));
+    const servers = listed.map((each) => Ensemble.lineOf(each, each === observer ? "observer" : "participant"));
+    fs.writeFileSync(member.configFile, [...lines, ...servers, ""].join("\n"));
   }
 
   /** Starts those that are down, and waits until all of them serve. */
@@ -141,7 +142,7 @@ export class Deployment {
     const SERVERS = after.map(({ clientPort }) => `127.0.0.1:${clientPort}`).join();
     if (step === "add") {
       this.configure(member, after);
-      await this.serve(member);
+      await this.start(member);
     }
     const lines = after.map((each) => Ensemble.lineOf(each)).join();
     const isListed = async (): Promise<boolean> => {
@@ -155,12 +156,22 @@ export class Deployment {
     await this.serve(...after);
   }
 
+  /** Adds a voter to two or more, without reconfig: first as an observer. `after` are the members that result. */
+  async addByRestarts(member: Member, after: readonly Member[]): Promise<void> {
+    const others = after.filter((each) => each !== member);
+    await this.relist(others, after, member);
+    this.configure(member, after, {}, member);
+    await this.serve(...after);
+    await this.relist([member], after);
+    await this.relist(others, after);
+  }
+
   /** Gives each of `members` the list `after`, and restarts it. The leader is last. */
-  async relist(members: readonly Member[], after: readonly Member[]): Promise<void> {
+  async relist(members: readonly Member[], after: readonly Member[], observer?: Member): Promise<void> {
     const leader = await this.ensemble.leader();
     for (const member of members.toSorted((a, b) => Number(a === leader) - Number(b === leader))) {
       await member.stop();
-      this.configure(member, after);
+      this.configure(member, after, {}, observer);
       await this.serve(member);
     }
   }
