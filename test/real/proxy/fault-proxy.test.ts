@@ -5,6 +5,7 @@ import { FaultProxy } from "../../../real/proxy/fault-proxy.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
 import type { Address } from "../../../core/actor.ts";
 import { Writer } from "../../../core/jute/writer.ts";
+import { ASKER, formatKey } from "../../../core/protocol/admission-messages.ts";
 import { readGreeting, writeGreeting } from "../../../core/protocol/election-messages.ts";
 import { isOpen, listen } from "../../net/loopback.ts";
 import { until } from "../../support/until.ts";
@@ -172,6 +173,21 @@ test("the proxy rewrites the address in an election's initial message, so the di
   const heard = await until("all of it", () => accepted.find(({ text }) => text.endsWith("more"))?.heard);
   const read = readGreeting(heard);
   expect(read).toMatchObject({ id: 2, addresses: [`127.0.0.1:${callback}`] });
+});
+
+test.each([
+  ["a greeting with a key", 2, formatKey(new Uint8Array(16))],
+  ["a question without a key", ASKER + 2, "0.0.0.0:0" as Address],
+])("%s passes unchanged", async (_, id, address) => {
+  const at = await proxy.open({ from: "server2", to: "server1", port: "election", target });
+  await proxy.open({ from: "server1", to: "server2", port: "election", target });
+  const greeting = new Writer();
+  writeGreeting(greeting, id, address);
+  const socket = net.connect(at, "127.0.0.1");
+  ends.push(new End(socket));
+  socket.write(Buffer.concat([greeting.take(), Buffer.from("more")]));
+  const heard = await until("all of it", () => accepted.find(({ text }) => text.endsWith("more"))?.heard);
+  expect(readGreeting(heard)).toMatchObject({ id, addresses: [address] });
 });
 
 const OTHER_ROUTE = { from: "client2", to: "server1", port: "client" } as const;
