@@ -45,7 +45,8 @@ async function member(host: string, ...lines: string[]): Promise<Site> {
     }),
   ];
   onTestFinished(() => spies.forEach((spy) => spy.mockRestore()));
-  const site = new Site(...TLS, ...lines).withId(1);
+  // With clientAuth=none, the doctor would otherwise dial the other members by their names.
+  const site = new Site(...TLS, "verifyMembers=false", ...lines).withId(1);
   for (const [i, each] of [host, "zk2.test", "zk3.test"].entries())
     site.add(`server.${i + 1}=${each}:${await freePort()}:${await freePort()}`);
   return site;
