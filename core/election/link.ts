@@ -11,6 +11,8 @@ import { ELECTION_FRAME_MAX } from "../protocol/election-messages.ts";
 export const GREETING_TIMEOUT: Millis = 3000;
 /** A server with a larger id gets this long to connect back after a greeting. A younger link is not replaced. */
 export const CALLBACK_WAIT: Millis = 1000;
+/** A caller that has had to ask this often is told that its listed address does not answer. */
+export const GREETINGS_MAX = 3;
 /** The delay between attempts to connect to one peer doubles from the first of these up to the second. */
 export const RETRY_MIN: Millis = 100;
 export const RETRY_MAX: Millis = 2000;
@@ -23,11 +25,12 @@ export class Link {
   readonly since: Millis;
   readonly frames: FrameBuffer = new FrameBuffer(ELECTION_FRAME_MAX);
   /**
+   * - `greeted`: it has asked a larger id to connect back, and stays open for a while in case that one cannot;
    * - `confirming`: it is paused until the member that it claims to be has confirmed the call;
    * - `answered`: it was sent a verdict, and stays open for a while, so that the other end can read that;
    * - `closing`: this side has closed it, and its last event is still to come.
    */
-  state: "dialing" | "greeting" | "confirming" | "answered" | "open" | "closing";
+  state: "dialing" | "greeted" | "greeting" | "confirming" | "answered" | "open" | "closing";
   /** Undefined until an accepted connection has sent its greeting. */
   peer: RemotePeer | undefined;
   /** The caller's address, if this server has accepted the connection. */
@@ -80,6 +83,9 @@ export class RemotePeer {
   /** The last attempt failed at all its addresses, and it has not connected since. */
   down = false;
   heardAt: Millis = -Infinity;
+  /** How often in a row it has asked this server to connect back, and when it last did. */
+  greetings = 0;
+  greetedAt: Millis = -Infinity;
 
   constructor(id: number) {
     this.id = id;

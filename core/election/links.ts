@@ -23,6 +23,7 @@ import type { ElectionHost } from "./host.ts";
 import {
   CALLBACK_WAIT,
   GREETING_TIMEOUT,
+  GREETINGS_MAX,
   Link,
   NO_BYTES,
   RemotePeer,
@@ -183,8 +184,9 @@ export class Links {
     cx.send(conn, this.#writer.bytes, 0, this.#writer.length);
     if (peer.id > this.#host.myId) {
       // The greeting asks the larger id to connect back.
-      this.#drop(cx, link);
       peer.retryAt = cx.now + CALLBACK_WAIT;
+      if (this.admission.isOn) Object.assign(link, { state: "greeted", until: peer.retryAt });
+      else this.#drop(cx, link);
     } else if (key === undefined) this.#open(cx, link, peer);
     else this.#openDialled(cx, link, peer);
     this.#updateDeadline();
@@ -196,6 +198,7 @@ export class Links {
     if (link === undefined) return this.admission.questions.onReceived(cx, conn, bytes);
     if (link.state === "greeting") this.#onGreetingBytes(cx, link, bytes);
     else if (link.state === "open") this.#onFrameBytes(cx, link, bytes);
+    else if (link.state === "greeted") this.#onGreetedBytes(cx, link, bytes);
     this.#updateDeadline();
     return true;
   }
@@ -229,7 +232,7 @@ export class Links {
       if (link.state === "dialing") {
         this.#drop(cx, link);
         this.#onAttemptFailed(cx, link, "unreachable");
-      } else if (link.state === "answered") this.#drop(cx, link);
+      } else if (link.state === "answered" || link.state === "greeted") this.#drop(cx, link);
       else this.#refuse(cx, link, "the handshake timed out");
     }
     for (const peer of this.#peers.values()) this.#dialIfDue(cx, peer);
@@ -348,7 +351,7 @@ export class Links {
     peer.advertised = usableAddresses(greeting.addresses);
     peer.down = false;
     if (peer.id > myId) return peer;
-    this.#drop(cx, link);
+    this.#endGreeting(cx, link, peer);
     // A recent link may have been opened while this greeting was in flight. An older one is broken on the peer's side.
     if (peer.link !== undefined) {
       if (cx.now - peer.link.since < CALLBACK_WAIT) return undefined;
@@ -368,6 +371,7 @@ export class Links {
     link.peer = peer;
     peer.link = link;
     peer.heardAt = cx.now;
+    peer.greetings = 0;
     peer.down = false;
     if (peer.attempt !== undefined) {
       this.#drop(cx, peer.attempt);
@@ -407,6 +411,23 @@ export class Links {
       } else this.#deny(then, link, id, outcome, key !== undefined);
       this.#updateDeadline();
     });
+  }
+
+  /** A smaller id has asked this server to connect back. */
+  #endGreeting(cx: Context, link: Link, peer: RemotePeer): void {
+    peer.greetings = cx.now - peer.greetedAt > 2 * CALLBACK_WAIT ? 1 : peer.greetings + 1;
+    peer.greetedAt = cx.now;
+    if (peer.greetings < GREETINGS_MAX || this.admission.stillCounts(peer.id, undefined)) return this.#drop(cx, link);
+    const [address] = addressesOf(this.#host.view, peer.id, []);
+    this.#deny(cx, link, peer.id, { cause: peer.link === undefined ? "unanswered" : "disowned", address }, true);
+  }
+
+  #onGreetedBytes(cx: Context, link: Link, bytes: Uint8Array): void {
+    link.frames.accept(bytes);
+    const status = link.frames.next();
+    if (status === "partial") return link.frames.keep();
+    if (status === "frame" && link.peer!.link === undefined) this.#takeVerdict(cx, link, link.peer!);
+    this.#drop(cx, link);
   }
 
   /** An address from a greeting is dialled only after the listed ones have failed. */

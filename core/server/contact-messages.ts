@@ -40,7 +40,7 @@ export function explainAbsence(waiting: Waiting, absent: readonly Member[], cont
     those("unconfirmed").length > 0 && UNCONFIRMED,
     those("silent").length > 0 &&
       'A server that accepts connections is starting or paused, or refuses this server: "vivarium status" on it, or its log, ' +
-        `says why${isRefused || hasSameId ? "" : `. If that lasts, compare ${SETTINGS}, their myid, and their lines for this server`}`,
+        `says why${isRefused || hasSameId ? "" : `. If that lasts, compare ${SETTINGS}, their myid, and their lines for this server; see ${cite("admission")}`}`,
     // In a container network, the name of a stopped server does not resolve either.
     those("unresolved").length > 0 &&
       "If a server whose name does not resolve is running, correct its server.N line or DNS",

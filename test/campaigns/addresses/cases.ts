@@ -34,10 +34,10 @@ async function createPods(): Promise<{ pods: Server[]; publish: (pod: Server) =>
   return { pods, publish: ({ id, host }) => writeFileSync(join(records, `zk${id}`), `${host.address} zk${id}.test\n`) };
 }
 
-/** The others call the lowest id back by its name, so that server hears no refusal. */
 function awaitRefusal(pod: Server): Promise<boolean> {
-  const expected = pod.id === IDS[0] ? "accepts connections, but has sent no vote" : "\nName: notConfirmed\n";
-  return until(`server ${pod.id} says why it waits`, async () => (await pod.status()).includes(expected));
+  return until(`server ${pod.id} says why it waits`, async () =>
+    (await pod.status()).includes("\nName: notConfirmed\n"),
+  );
 }
 
 /** The larger id opens the link for elections, so the lowest and the highest id take different paths. */

@@ -128,13 +128,19 @@ test("a member with a wildcard in the others' lines is admitted, and its id is n
   expect(status("server3").unprotected).toEqual([expect.stringMatching(/server 1 is unprotected.*wildcard/)]);
 });
 
-test("a member joins as soon as its address can be reached", () => {
+test.each([
+  [1, "refused"],
+  [1, "unreachable"],
+  [3, "refused"],
+])("member %i says why it waits while its address is %s, and then joins", (id, how) => {
   const { ensemble, probe, serve, status } = deploy(3);
-  serve("server1", "server2");
-  ensemble.strike({ kind: "refuse", host: "server3", port: "election", how: "refused", lasts: 3000 });
-  ensemble.start("server3");
+  const host = `server${id}`;
+  serve(...ensemble.names.filter((name) => name !== host));
+  ensemble.strike({ kind: "refuse", host, port: "election", how, lasts: 3000 });
+  ensemble.start(host);
   probe.wait(2900);
-  expect(status("server3").waiting.name).toBe("notConfirmed");
+  expect(status(host).waiting.name).toBe("notConfirmed");
+  expect(status("server2").refused).toContain(`the line server.${id} has ${host}:3888, and no server answers there`);
   expect(ensemble.settle(1500)).toBe(true);
   expect(status("server2").refused).toBeUndefined();
 });
