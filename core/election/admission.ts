@@ -34,6 +34,7 @@ export class Admission {
   readonly record: AdmissionRecord;
   readonly #host: ElectionHost;
   #secret: Uint8Array | undefined;
+  #lastLeader: { readonly id: number; readonly address: Address } | undefined;
   /** The last key that each member has confirmed. Calls without a key are checked each time. */
   readonly #confirmed = new Map<number, { readonly key: Address; readonly address: Address }>();
   /** The callers that wait for each open question. */
@@ -63,10 +64,20 @@ export class Admission {
     return formatKey(hmac(sha256, this.#secret, encodeUtf8(to)));
   }
 
+  /** The key for a call to the quorum port of `leader`. It stays valid if a reconfig moves that member's election port. */
+  keyForLeader(cx: Context, leader: number): Address | undefined {
+    const address = this.#host.view.electionAddressOf(leader);
+    this.#lastLeader = address && { id: leader, address };
+    return this.keyFor(cx, address);
+  }
+
   /** Whether this server has sent `key` to `asker`. `dialled` has the addresses of its connections to that id. */
   verdictOn(cx: Context, { id: asker, key }: Caller, dialled: readonly Address[]): Verdict {
     const isKeyFor = (address: Address): boolean => key !== undefined && this.keyFor(cx, address) === key;
-    if (linesOf(asker, this.#host.view.configs()).flat().some(isKeyFor)) return {};
+    const listed = linesOf(asker, this.#host.view.configs()).flat();
+    if (this.#lastLeader?.id === asker && hasHostOf(listed, this.#lastLeader.address))
+      listed.push(this.#lastLeader.address);
+    if (listed.some(isKeyFor)) return {};
     // Any caller can name an address, so the asker has to check that it is its own.
     const address = dialled.find(isKeyFor);
     return address === undefined ? { cause: "disowned" } : { address };

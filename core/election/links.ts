@@ -415,7 +415,10 @@ export class Links {
 
   /** A smaller id has asked this server to connect back. */
   #endGreeting(cx: Context, link: Link, peer: RemotePeer): void {
-    peer.greetings = cx.now - peer.greetedAt > 2 * CALLBACK_WAIT ? 1 : peer.greetings + 1;
+    const pause = cx.now - peer.greetedAt;
+    // Greetings that have piled up while this server stalled count as one.
+    if (pause < CALLBACK_WAIT / 2) return this.#drop(cx, link);
+    peer.greetings = pause > 2 * CALLBACK_WAIT ? 1 : peer.greetings + 1;
     peer.greetedAt = cx.now;
     if (peer.greetings < GREETINGS_MAX || this.admission.stillCounts(peer.id, undefined)) return this.#drop(cx, link);
     const [address] = addressesOf(this.#host.view, peer.id, []);

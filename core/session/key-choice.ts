@@ -18,7 +18,7 @@ export function fingerprintOf(key: string): string {
 }
 
 /**
- * A key that matches a fingerprint comes first, and then the key that most servers of the last epoch have. A key that
+ * The key that matches most fingerprints comes first, and then the key that most servers of the last epoch have. A key that
  * contradicts the leader's `fingerprint` is still better than none, because a release without fingerprints may have drawn it.
  */
 export function chooseState(
@@ -39,10 +39,17 @@ export function chooseState(
       offers.filter(({ state }) => chosen.includes(state.key)),
     );
 
-  const confirmed = keys.filter(
-    (key) => fingerprintOf(key) === fingerprint || witnesses.some((one) => one.isConfirmed && one.state.key === key),
-  );
-  if (confirmed.length > 0) return { state: latestWith(confirmed), isInDoubt: false };
+  // A server that was given both files of another ensemble confirms the wrong key.
+  const confirmationsOf = (key: string): number =>
+    Number(fingerprintOf(key) === fingerprint) +
+    witnesses.filter((one) => one.isConfirmed && one.state.key === key).length;
+  const mostConfirmations = Math.max(1, ...keys.map(confirmationsOf));
+  const confirmed = keys.filter((key) => confirmationsOf(key) === mostConfirmations);
+  if (confirmed.length > 0) {
+    const matching = confirmed.filter((key) => fingerprintOf(key) === fingerprint);
+    const isTied = confirmed.length > 1 && states.some(({ isSecret }) => isSecret);
+    return { state: latestWith(isTied && matching.length > 0 ? matching : confirmed), isInDoubt: isTied };
+  }
 
   const holdersOf = (key: string): number =>
     Number(own?.key === key) + witnesses.filter(({ state }) => state.key === key).length;

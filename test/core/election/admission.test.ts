@@ -121,6 +121,17 @@ test("members that all verify their callers refuse nothing, and name no id", () 
   }
 });
 
+test("a member that has stalled takes no greeting for a sign of a wrong address", () => {
+  const { ensemble, probe, logged } = deploy(3);
+  ensemble.start("server3");
+  probe.wait(50);
+  ensemble.strike({ kind: "pause", host: "server3", lasts: 3500 });
+  ensemble.strike({ kind: "block", from: "server1", to: "server2", lasts: 4000 });
+  ensemble.start();
+  expect(ensemble.settle(10_000)).toBe(true);
+  expect(logged("server3", "refused a server")).toEqual([]);
+});
+
 test("a member with a wildcard in the others' lines is admitted, and its id is named", () => {
   const members = lines(1, 2, 3).replace("server1:2888:3888", "0.0.0.0:2888:3888");
   const { ensemble, serve, status } = deploy(3, { server2: { members }, server3: { members } });
@@ -200,13 +211,18 @@ describe("a reconfig that gives a running member another host", () => {
     admin.call(moved, Code.NEWCONFIGNOQUORUM);
   });
 
-  test("keeps its clients if that is another name of its host", () => {
-    const { ensemble, probe, admin } = start();
-    ensemble.world.network.listen("elsewhere:3888", ensemble.host("server1"), "election");
-    const client = probe.connect("server1").handshake();
-    admin.call(moved);
-    client.call({ op: "create", path: "/a" });
-  });
+  test.each([[[]], [["election"]]])(
+    "keeps its clients if that is another name of its host (leader's moved ports: %j)",
+    (ports) => {
+      const { ensemble, probe, admin } = start();
+      admin.call({ op: "reconfig", joining: memberLine(3, true, ports) });
+      probe.wait(20);
+      ensemble.world.network.listen("elsewhere:3888", ensemble.host("server1"), "election");
+      const client = probe.connect("server1").handshake();
+      admin.call(moved);
+      client.call({ op: "create", path: "/a" });
+    },
+  );
 
   test("does not stop the leader if that member was removed, and forwards the request", () => {
     const { ensemble, probe } = start();
