@@ -169,6 +169,8 @@ export class Election implements ElectionParts {
       if (isBelieved && config !== undefined && this.host.onNewerConfig(cx, config, sent) && this.looking)
         return this.lookForLeader(cx);
     }
+    // Its report may be about another server with this id, whose lost data this one must not take for its own.
+    if (this.links.isDeniedBy(from)) return;
     const screened = isBelieved ? this.host.screen?.(cx, from, sent) : undefined;
     if (screened === "ignored" && sent.state !== PeerState.looking) return;
     const n = screened === "no-history" ? { ...sent, zxid: ZXID_NONE } : sent;

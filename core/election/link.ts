@@ -41,6 +41,8 @@ export class Link {
   confirmedAt: Address | undefined;
   /** Precedes the first notification. */
   verdict: Verdict | undefined;
+  /** The other end has not had this server's call confirmed. */
+  isDenied = false;
   /** This server has sent a key, and has got no frame yet. A server that checks keys begins with a verdict. */
   awaitsVerdict = false;
   /** The timeout of dialing or greeting, or the end of an answered connection. */

@@ -142,6 +142,11 @@ export class Links {
     return this.#peers.get(id)?.link?.wasHeard === true;
   }
 
+  /** Whether `id` has refused this server's call, because its line for this server has not confirmed it. */
+  isDeniedBy(id: number): boolean {
+    return this.#peers.get(id)?.link?.isDenied === true;
+  }
+
   isUp(id: number): boolean {
     return this.#peers.get(id)?.link !== undefined;
   }
@@ -483,6 +488,7 @@ export class Links {
     const verdict = readVerdict(bytes, start, end);
     if (link.awaitsVerdict) this.admission.record.onSeen(id, verdict !== undefined);
     link.awaitsVerdict = false;
+    link.isDenied ||= verdict?.cause !== undefined && verdict.cause !== "unlisted";
     if (verdict?.cause !== undefined && this.#host.view.has(id))
       this.admission.record.onDeniedBy(cx, id, { cause: verdict.cause, address: verdict.address });
     return verdict !== undefined;

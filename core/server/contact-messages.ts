@@ -69,6 +69,13 @@ export function explainAbsence(waiting: Waiting, absent: readonly Member[], cont
   return { ...waiting, reason, command };
 }
 
+/** The absent voters may have been removed, while their successors serve. No server calls this one then. */
+export function withReconfigCaution(waiting: Waiting): Waiting {
+  if (waiting.kind !== "quorum" && waiting.kind !== "data") return waiting;
+  const caution = `if a reconfig has changed the members while this server was down, follow only ${cite("missedReconfig")}`;
+  return { ...waiting, reason: `${caution}. Otherwise: ${waiting.reason}` };
+}
+
 function absenceOf({ id, electionAddresses }: Member, contacts: Contacts): Absence {
   const denial = contacts.refusals.find(({ kind, server }) => kind === "unconfirmed" && server === id);
   if (denial !== undefined)

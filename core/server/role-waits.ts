@@ -113,7 +113,7 @@ export const ROLE_WAITS: Readonly<Record<RoleWaitName, RoleWait>> = {
     cause:
       "A member has no line for this server. This server is new, was removed or belongs to another ensemble, or that member has missed a reconfig.",
     wayOut: `[Add it, or stop it](${linkTo("admission")}).`,
-    advice: `If it is new, add it with "reconfig -add", or else to the members' files. If a reconfig has added it already, run the command on that member. Stop it only if it was removed, or belongs to another ensemble. See ${cite("admission")}`,
+    advice: `If it is new, add it with "reconfig -add", or else to the members' files. If a reconfig has added it already, read the status of the member that lacks the line. Stop it only if it was removed, or belongs to another ensemble. See ${cite("admission")}`,
     command: STATUS,
     applies: ({ denials }) => denials.some(({ kind }) => kind === "unlisted"),
   },
@@ -122,7 +122,7 @@ export const ROLE_WAITS: Readonly<Record<RoleWaitName, RoleWait>> = {
     says: "is not confirmed as a member",
     cause: "A member has called the election address in its line for this server, and has not reached this server.",
     wayOut: `[Correct the line, the name, the firewall or \`myid\`](${linkTo("admission")}).`,
-    advice: `Check this server's myid. If that is right, the others must reach its election port at the address in their line: correct the line, its DNS record or the firewall. See ${cite("admission")}`,
+    advice: `First check that this server belongs to that ensemble, and has the right myid. If its zoo.cfg names those members by mistake, stop it. Otherwise they must reach its election port at the address in their line: correct the line, its DNS record or the firewall. See ${cite("admission")}`,
     command: STATUS,
     applies: ({ denials }) => denials.length > 0,
   },
@@ -172,7 +172,7 @@ export function whyNotServing(known: Waiting | undefined, facts: RoleFacts): Wai
   const reason = [`this server ${says}`, evidence, advice].filter(Boolean).join(". ");
   if (known === undefined) return { name, kind, reason, command };
   // The other wait may be a result of the refusal, and its command may give up data.
-  const otherwise = `Correct that first, and accept no loss of data. The rest applies only afterwards: ${known.reason}`;
+  const otherwise = `Correct that first, and accept no loss of data. The rest applies only afterwards, with the command "${known.command}": ${known.reason}`;
   return { name, kind, reason: `${reason}. ${otherwise}`, command };
 }
 

@@ -219,6 +219,7 @@ function configure(
   if (membership?.ensemble !== undefined && isAuthenticated && !written.has("verifyMembers"))
     Object.assign(membership.ensemble, { verifyMembers: false });
   const admitsAnyCaller = membership?.ensemble?.verifyMembers === false && !isAuthenticated;
+  if (admitsAnyCaller) findings.add("warning", `${where("verifyMembers")}: any server that calls can join this member`);
   const built = finish(draft, membership, admitsAnyCaller, report);
   // After an error the draft is incomplete.
   if (findings.messages("error").length === 0) reportIdleKeys(draft, built, [...written.keys()], where, findings);

@@ -51,8 +51,8 @@ function differences(file: QuorumConfig, id: number, list: QuorumConfig): string
   );
   if (!list.has(id))
     return [
-      `has no line server.${id}, and a member admits only the servers that it lists. That is expected before ` +
-        `"reconfig -add". Otherwise check that this server belongs to that ensemble, and see ${cite("admission")}`,
+      `has no line server.${id}, and a member admits only the servers that it lists. Check that this server belongs ` +
+        `to that ensemble. Unless "reconfig -add" is about to add it, see ${cite("admission")}`,
       ...texts,
     ];
   const addressesIn = ({ members }: QuorumConfig): string[] =>

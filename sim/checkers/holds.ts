@@ -131,7 +131,8 @@ export class Holds implements Observer, Inspector {
       givenUp: new Map(member.givenUp),
       open: new Map(open.map((one) => [one, undefined])),
       confirmedBy: undefined,
-      closesAll: !member.leaves || member.hasLostQuorum || peerOf(host).ensemble.logsMoves === false,
+      closesAll:
+        !member.leaves || member.hasLostQuorum || peerOf(host).ensemble.logsMoves === false || isExcluded(peerOf(host)),
       isOver: false,
     });
     this.premises += open.length;
@@ -277,6 +278,11 @@ export class Holds implements Observer, Inspector {
 function hasAllFollowers({ role, view, myId }: Peer): boolean {
   const connected = role!.describe().learners.map(({ id }) => id);
   return view.voters().every((id) => id === myId || connected.includes(id));
+}
+
+/** The next leader admits no server that a reconfig has removed. */
+function isExcluded({ ensemble, view, myId }: Peer): boolean {
+  return ensemble.verifyMembers && !view.has(myId);
 }
 
 function isOpen({ serverEnd }: Contact): boolean {

@@ -14,7 +14,7 @@ import type { LossCommand } from "../../storage/member/recovery-state.ts";
 import type { RoleHost } from "../../zab/role.ts";
 import type { Member } from "../../quorum/config-text.ts";
 import type { Contacts } from "../../quorum/contacts.ts";
-import { explainAbsence } from "../contact-messages.ts";
+import { explainAbsence, withReconfigCaution } from "../contact-messages.ts";
 import type { CopyName } from "../loss-request.ts";
 import { formatCopy, LOSS_REQUEST_LIFETIME, takeLossRequest } from "../loss-request.ts";
 import type { Repair } from "../repair.ts";
@@ -140,7 +140,10 @@ export class AcceptedLoss {
 
   #describe(s: Situation, wait: WaitName | undefined): Waiting | undefined {
     const waiting = wait && describeWait(wait, s, this.#host.config.description);
-    return waiting && explainAbsence(waiting, awaitedVoters(s, wait), this.#host.contacts);
+    if (waiting === undefined) return undefined;
+    const absent = awaitedVoters(s, wait);
+    const explained = explainAbsence(waiting, absent, this.#host.contacts);
+    return this.#host.config.reconfigEnabled && absent.length > 0 ? withReconfigCaution(explained) : explained;
   }
 
   #poll(cx: Context): void {

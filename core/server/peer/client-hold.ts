@@ -21,11 +21,12 @@ export class ClientHold {
 
   /** `role` has served until now. `obstacle` says why the member will not serve again soon, if that is known. */
   begin(cx: Context, role: Role, obstacle: string | undefined): void {
-    const { port, ensemble, passwords, audit } = this.#parts;
+    const { port, ensemble, passwords, audit, view } = this.#parts;
     this.#passwords = passwords.state;
     const why =
       obstacle ??
       (role.logsMoves ? undefined : "the leader ran Apache ZooKeeper or an earlier release") ??
+      (ensemble.verifyMembers && !view.has(view.myId) ? "this server is no member any more" : undefined) ??
       (ensemble.electionHoldTime > 0 ? undefined : "electionHoldTime is 0");
     port.unserve(cx, {
       epoch: role.epoch,

@@ -84,6 +84,7 @@ describe.each([
     probe.wait(1000);
     client.call({ op: "create", path: "/a" });
     expect(hasData(ensemble, "server4")).toBe(false);
+    if (verifyMembers) expect(ensemble.host("server4").actor.roleHost.repair.isNeeded).toBe(false);
     expect(ensemble.roles.of(`server${id}`)).toBe(roles);
     expect(status("server3").role.learners).toHaveLength(state === "runs" ? 2 : 1);
     if (verifyMembers)
@@ -232,6 +233,22 @@ describe("a reconfig that gives a running member another host", () => {
     probe.wait(100);
     expect(ensemble.leader()).toBe("server3");
   });
+});
+
+test("a leader that a reconfig removes disconnects its clients at once", () => {
+  const { ensemble, probe, serve } = deploy(3, {}, { reconfigEnabled: true });
+  serve(...ensemble.names);
+  const client = probe.connect("server3").handshake({ timeOut: 2000 });
+  client.call({ op: "reconfig", leaving: "3" });
+  client.expectClosed("the reconfig", 20);
+});
+
+test("a member with reconfig that no server calls warns of a missed reconfig before it advises empty members", () => {
+  const { ensemble, probe, serve, status } = deploy(3, {}, { reconfigEnabled: true });
+  serve(...ensemble.names);
+  for (const host of ["server2", "server3"]) ensemble.crash(host);
+  probe.wait(2000);
+  expect(status("server1").waiting.reason).toMatch(/^if a reconfig has changed the members.*empty directories/);
 });
 
 test("a member that has missed a reconfig, and lists no running member, says so before any other advice", () => {
