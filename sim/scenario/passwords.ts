@@ -19,6 +19,7 @@ export function varyPasswords(
 ): ServerConfig {
   const { passwords, calmAt } = scenario;
   disk.variesKeyFile = passwords !== undefined;
+  disk.variesFingerprint = passwords?.foreignKeyAt !== undefined;
   if (passwords === undefined || now >= calmAt) return config;
   const prng = new Prng(seed).fork("passwords");
   const happens = (oneIn: number | undefined): boolean => oneIn !== undefined && prng.chance(1, oneIn);

@@ -77,29 +77,31 @@ export class KeyFile {
     this.#wanted = content;
     this.retryAt = Infinity;
     if (this.#waiting !== undefined || content === undefined) return;
-    if (this.#has(content.text) && content.isSecret === this.hasMark && content.fingerprint === this.fingerprint)
-      return;
+    // The fingerprint is written beside the key, and also if that fails. An old key that stays then counts as foreign.
+    const jobs: ((io: DiskIo) => DiskJob)[] = [];
+    if (content.fingerprint !== this.fingerprint) jobs.push((io) => this.#writeFingerprint(io, content.fingerprint));
+    if (!this.#has(content.text) || content.isSecret !== this.hasMark) jobs.push((io) => this.#write(io, content));
+    if (jobs.length === 0) return;
     const waiting = (this.#waiting = [] as ((cx: Context) => void)[]);
-    this.#disk.run(
-      cx,
-      (io) => this.#write(io, content),
-      (then, error) => {
-        this.#waiting = undefined;
-        if (!(error instanceof StorageError)) this.failure = undefined;
-        if (error instanceof StorageError && content.text === this.#wanted!.text) this.#onFailure(then, error);
-        else this.store(then);
-        for (const next of waiting) this.afterWrites(then, next);
-      },
-    );
+    let writes = jobs.length;
+    let error: StorageError | undefined;
+    const onWritten = (then: Context, failure: StorageError | void): void => {
+      if (failure instanceof StorageError) error = failure;
+      if (--writes > 0) return;
+      this.#waiting = undefined;
+      if (!(error instanceof StorageError)) this.failure = undefined;
+      if (error instanceof StorageError && content.text === this.#wanted!.text) this.#onFailure(then, error);
+      else this.store(then);
+      for (const next of waiting) this.afterWrites(then, next);
+    };
+    for (const job of jobs) this.#disk.run(cx, job, onWritten);
   }
 
   #has(text: string): boolean {
     return text === this.stored && !this.#isTouched;
   }
 
-  *#write(io: DiskIo, { text, isSecret, fingerprint }: Content): DiskJob {
-    // It goes first, so that an old key which cannot be replaced counts as foreign.
-    if (fingerprint !== this.fingerprint) yield* this.#writeFingerprint(io, fingerprint);
+  *#write(io: DiskIo, { text, isSecret }: Content): DiskJob {
     if (!this.#has(text)) {
       this.#isTouched = true;
       yield* writeSmallFile(io, KEY_FILE, text);

@@ -49,6 +49,13 @@ export class Directory {
     });
   }
 
+  /** Makes the changes of the names with this prefix durable, and no others. */
+  syncNames(prefix: string): void {
+    const isMeant = (one: NameChange): boolean => (one.kind === "rename" ? one.to : one.name).startsWith(prefix);
+    for (const change of this.#changes.filter(isMeant)) apply(this.#durable, change);
+    this.#changes = this.#changes.filter((one) => !isMeant(one));
+  }
+
   /** Whether a file could have this name after a power loss. */
   mayRestore(name: string): boolean {
     return this.#durable.has(name) || this.#changes.some((one) => (one.kind === "rename" ? one.to : one.name) === name);

@@ -154,8 +154,10 @@ export class Disk implements Subject {
    * all that have taken effect. The saved runs of servers replay only with the second.
    */
   directorySyncCovers: "earlier requests" | "all changes" = "earlier requests";
-  /** @internal Otherwise `sessionKey` and its two files in `version-2` take no time and no random numbers, so that earlier saved runs keep their timing. */
+  /** @internal Otherwise `sessionKey` and its mark take no time and no random numbers, so that earlier saved runs keep their timing. */
   variesKeyFile = false;
+  /** @internal The same for `keyFingerprint`. */
+  variesFingerprint = false;
   /** @internal The same for `lastCommitted`. */
   variesCommitFile = false;
   /** The instant operation of which the actor is being told. */
@@ -180,9 +182,16 @@ export class Disk implements Subject {
     return this.#reporting !== undefined;
   }
 
+  /** @internal The same, for `keyFingerprint`. */
+  get isReportingFingerprint(): boolean {
+    return this.#reporting?.name.startsWith(FINGERPRINT_FILE) === true;
+  }
+
   submit(given: DiskRequest): void {
     const isInstant =
-      (!this.variesKeyFile && this.#isForKeyFile(given)) || (!this.variesCommitFile && this.#isForCommitFile(given));
+      (!this.variesFingerprint && given.name.startsWith(FINGERPRINT_FILE)) ||
+      (!this.variesKeyFile && this.#isForKeyFile(given)) ||
+      (!this.variesCommitFile && this.#isForCommitFile(given));
     const request: DiskRequest = isInstant ? { ...given, isInstant } : given;
     if (this.isShared) this.#share();
     const place = this.#entryOf(request.name);
@@ -207,7 +216,7 @@ export class Disk implements Subject {
   }
 
   #isForKeyFile({ verb, name, length }: DiskRequest): boolean {
-    if (name === SECRET_MARK || name.startsWith(FINGERPRINT_FILE)) return true;
+    if (name === SECRET_MARK) return true;
     const isSync = this.#isKeyUnsynced && verb === "syncDirectory" && name === DATA_ROOT;
     if (!isSync && !name.startsWith(KEY_FILE)) return false;
     this.#isKeyUnsynced = verb === "rename" || (verb === "readAt" && length > 0 && this.file(name) !== undefined);
@@ -304,7 +313,8 @@ export class Disk implements Subject {
       for (const [name, file] of directory.names) files.set(file, name);
     }
     this.#used = 0;
-    const instant = this.variesKeyFile ? [] : [KEY_FILE, SECRET_MARK, FINGERPRINT_FILE].map((name) => this.file(name));
+    const instant = this.variesKeyFile ? [] : [this.file(KEY_FILE), this.file(SECRET_MARK)];
+    if (!this.variesFingerprint) instant.push(this.file(FINGERPRINT_FILE));
     if (!this.variesCommitFile) instant.push(this.file(COMMIT_FILE));
     for (const [file, name] of files) {
       const hadBeginning = survival !== undefined && name.startsWith("log.") && file.read(0, 1)[0] !== 0;
@@ -572,6 +582,8 @@ export class Disk implements Subject {
     const target = this.#directory(to.directory);
     if (source === target) {
       source.change({ kind: "rename", from: from.name, to: to.name, file, request: this.#executing });
+      // A power loss draws a random number for each unsynced name.
+      if (!this.variesFingerprint && request.otherName === FINGERPRINT_FILE) source.syncNames(to.name);
     } else {
       const move: Move = {};
       source.change({ kind: "unlink", name: from.name, move, request: this.#executing });

@@ -106,6 +106,8 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   #restartAt: Micros = Infinity;
   /** The time of the one valid deadline event in the queue; Infinity if there is none. */
   #wakeAt: Micros = Infinity;
+  /** The actor's deadline after its last event. */
+  #dueAt: Micros = Infinity;
   #lastCall: Micros = 0;
   readonly #effects: Effects;
 
@@ -507,7 +509,10 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     if (typeof deadline !== "number") warnOfDeadline(this.name, deadline);
     const { now } = this.#world.agenda;
     const when = this.clock.whenMonotonic(deadline);
-    if (when >= this.#wakeAt) return;
+    const isKnown = this.disk.isReportingFingerprint && when === this.#dueAt;
+    this.#dueAt = when;
+    // Stored runs were made without that file, so its completions draw no new delay for the same deadline.
+    if (when >= this.#wakeAt || (isKnown && this.#wakeAt !== Infinity)) return;
     const { timerSlack, prng } = this.#parts;
     // An overdue deadline fires after pending input, and time advances in a busy process too.
     const at = when <= now ? this.#afterHandlerDelay() : when + (timerSlack === 0 ? 0 : prng.below(timerSlack + 1));

@@ -229,7 +229,8 @@ describe("an ensemble", () => {
         config,
         boot: (own, chance, _run, name) => new Peer({ ...own, ...(this.withSetting.has(name) && PUBLIC) }, chance),
       });
-      for (const name of this.ensemble.names) this.ensemble.host(name).disk.variesKeyFile = true;
+      for (const name of this.ensemble.names)
+        Object.assign(this.ensemble.host(name).disk, { variesKeyFile: true, variesFingerprint: true });
       this.host = new ProbeHost(this.ensemble.world);
       this.start(...running);
     }
