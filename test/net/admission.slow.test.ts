@@ -70,7 +70,7 @@ describe("a stray server", () => {
     const [stray, reason] = [await create(first.id), reasonFor(first)];
     const status = await stray.wait([leader, second, stray], "notConfirmed");
     expect(status).toContain(`${reason} no server answers there`);
-    expect(status).toContain("Check this server's myid");
+    expect(status).toContain("has the right myid");
     await logs(stray, `${IS_REFUSED} .*${reason}`);
     await logs(leader, `${REFUSES} .*${reason}`);
     const zk = await leader.connect();
@@ -197,14 +197,19 @@ describe("an unlisted observer with the members' credentials", () => {
   }
 
   test.each([
-    ["required SASL", SASL],
-    ["TLS with clientAuth=need", TLS],
-    ["verifyMembers=false", ["verifyMembers=false"]],
-  ])("joins with %s", async (_, settings) => {
+    ["required SASL", SASL, false],
+    ["TLS with clientAuth=need", TLS, false],
+    ["verifyMembers=false", ["verifyMembers=false"], true],
+  ])("joins with %s", async (_, settings, isWarned) => {
     const { voter, stray, warnings } = await start(settings);
     await stray.serve([voter, stray]);
     expect(warnings).toEqual([]);
-    expect(await voter.word("srvr why")).not.toContain("unprotected");
+    expect((await voter.word("srvr why")).includes("unprotected")).toBe(isWarned);
+  });
+
+  test("is refused with required SASL and verifyMembers=true", async () => {
+    const { voter, stray } = await start([...SASL, "verifyMembers=true"]);
+    expect(await stray.wait([voter, stray], "notListed")).toContain("there is no line server.3");
   });
 
   test.each([

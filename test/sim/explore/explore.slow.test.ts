@@ -11,6 +11,7 @@ import {
   scenario,
   formatFault,
 } from "../../../sim/index.ts";
+import { drawElection } from "../../../sim/explore/draw-election.ts";
 import { withRemovals } from "../../../sim/explore/draw-removals.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
 import { sized } from "../../support/size.ts";
@@ -31,6 +32,12 @@ test("random fault schedules violate no invariant", () => {
     }
     for (const [name, count] of report.premises) premises.set(name, (premises.get(name) ?? 0) + count);
   }
+  // Only the runs with an election have stray servers.
+  const isStray = ({ fault }) => fault.kind === "stray";
+  const elections = Array.from({ length: 10 }, (_, i) => drawElection(i + 1, {}).scenario);
+  const withStray = runScenario(elections.find(({ faults }) => faults.some(isStray)));
+  expect(withStray.violation).toBeUndefined();
+  premises.set("Q4", withStray.premises.get("Q4"));
   // What never happened has not been checked.
   // Few seeds have probes: generators.slow.test.ts and features.slow.test.ts cover those.
   premises.delete("P1");
