@@ -84,6 +84,14 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
       "undefined",
     ),
   },
+  "held-reconfig-counts-as-silence": {
+    bug: patch(
+      "E2",
+      "core/zab/leader/leader.js",
+      "this.#host.state.sessions.heardThrough(request.owner, request.session, then.now)",
+      "undefined",
+    ),
+  },
   "quota-counts-a-pending-write-as-growth": {
     bug: patch("data model", "core/pipeline/prepare.js", "bugs.growthIgnoresPending", "true"),
   },
