@@ -7,6 +7,7 @@ import type { Millis } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import type { Threshold } from "../../../core/limits.ts";
+import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
 import type { Monitor } from "../../../core/server/monitoring/monitor.ts";
 import type { Finding } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
@@ -16,6 +17,7 @@ import type { Misbehaviour } from "../../workload/misbehaviours.ts";
 import { MISBEHAVIOURS, visit } from "../../workload/misbehaviours.ts";
 import { Script } from "../../workload/program.ts";
 import type { Outcome } from "../../workload/side-connections.ts";
+import type { Server } from "../checks/servers.ts";
 import type { Run } from "../run.ts";
 import { SKIPPED } from "./skipped.ts";
 
@@ -37,6 +39,7 @@ export function checkAftermath(run: Run, serveAll: () => void): void {
   if (isTooSlowForAftermath(scenario)) return void run.skippedPhases.push(SKIPPED.tooSlow);
   // An epoch that runs out of zxids ends every connection.
   if (scenario.ensemble.initialCounter) return void run.skippedPhases.push(SKIPPED.zxidsRunOut);
+  awaitSecretPasswords(run);
   for (const [i, { steps }] of scenario.clients.entries()) {
     const repeated = steps.filter((step) => step.op === "misbehave").slice(-REPEATS_PER_CLIENT);
     for (const { how, variant = 0 } of repeated) {
@@ -58,6 +61,17 @@ export function checkAftermath(run: Run, serveAll: () => void): void {
     ensemble.host(`client${i + 1}`).run((cx) => client.wake(cx));
   }
   serveAll();
+}
+
+/** A server that a fault has kept from storing its first key closes every connection once it has done so. */
+function awaitSecretPasswords(run: Run): void {
+  const lacksKey = ({ passwords }: Server): boolean =>
+    [...(passwords.state?.obstacles.values() ?? [])].includes("disk");
+  const isDue = (): boolean => run.listed.some((name) => lacksKey(run.processes.get(name)!));
+  if (!isDue()) return;
+  run.runUntil(DISK_RETRY_INTERVAL + patienceOf(run), () => !isDue());
+  run.runUntil(SETTLING, () => false);
+  run.runUntil(run.recoveryLimit, () => run.isServed());
 }
 
 /** The client's address gets all the connections that the limits leave it, and may send the largest request. */

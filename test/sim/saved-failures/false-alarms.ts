@@ -23,6 +23,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "one-event-ends-a-hold-and-the-next-role": {
     bug: patch("L13", "sim/checkers/holds.js", "filter(({ open }) => «open.has(contact)»)", "open === gap.open"),
   },
+  "first-key-is-stored-after-the-faults": {
+    bug: patch("L9", "sim/run/phases/aftermath.js", "if («!isDue()»)", "true"),
+  },
   "flipped-bit-leaves-a-snapshot-intact": {
     bug: patch("H5", "sim/run/procedures/files.js", "readFrame(name, changed) === undefined", "true"),
   },
