@@ -57,7 +57,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     "false",
   ),
   "reconfig-arrives-by-snap": patch("Q2", "core/server/membership.js", "if («counts»)", "false"),
-  "stray-server-asks-to-follow": patch("Q4", "core/zab/leader/callers.js", "!admission.isOn", "true"),
+  "stray-server-asks-to-follow": patch("Q4", "core/zab/leader/callers.js", "outcome.cause !== undefined", "false"),
   "stray-server-votes": patch(
     "Q4",
     "core/election/links.js",
