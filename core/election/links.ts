@@ -5,15 +5,14 @@
  * Java dials and greets again only with its next notification, and keeps a silent link. Here a looking server does both
  * on timers (link.ts), so it finds a restarted voter sooner. At an election's timeout it replaces a silent link.
  *
- * A link to a member opens only if admission.ts has confirmed the other end. Any other server may ask who leads.
+ * A link to a member opens only if link-admission.ts has confirmed the other end. Any other server may ask who leads.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../actor.ts";
 import type { Invalid } from "../base/invalid.ts";
 import type { Prng } from "../base/prng.ts";
 import { ELECTION_UNKNOWN_MAX } from "../limits.ts";
 import { QUEUED_HIGH_WATER } from "../outbox.ts";
-import type { Denial, Verdict } from "../protocol/admission-messages.ts";
-import { ASKER, asKey, encodeVerdict, readVerdict } from "../protocol/admission-messages.ts";
+import { ASKER, asKey, encodeVerdict } from "../protocol/admission-messages.ts";
 import { readGreeting, writeGreeting, writeWithReport } from "../protocol/election-messages.ts";
 import type { Greeting } from "../protocol/election-messages.ts";
 import { Writer } from "../jute/writer.ts";
@@ -23,7 +22,6 @@ import type { ElectionHost } from "./host.ts";
 import {
   CALLBACK_WAIT,
   GREETING_TIMEOUT,
-  GREETINGS_MAX,
   Link,
   NO_BYTES,
   RemotePeer,
@@ -31,6 +29,7 @@ import {
   RETRY_MIN,
   SILENCE_MAX,
 } from "./link.ts";
+import { LinkAdmission } from "./link-admission.ts";
 import { invariant } from "../invariant.ts";
 import type { Audit } from "../verify.ts";
 import { isTlsRecord, USES_TLS } from "../quorum/contacts.ts";
@@ -50,6 +49,7 @@ interface LinksListener {
 /** The event handlers that return a boolean return false for a connection of another owner. */
 export class Links {
   readonly admission: Admission;
+  readonly #checks: LinkAdmission;
   readonly #host: ElectionHost;
   readonly #listener: LinksListener;
   readonly #prng: Prng;
@@ -65,6 +65,19 @@ export class Links {
   constructor(host: ElectionHost, prng: Prng, listener: LinksListener) {
     this.#host = host;
     this.admission = new Admission(host);
+    this.#checks = new LinkAdmission(host, this.admission, {
+      conns: this.#conns,
+      peers: this.#peers,
+      accept: this.#accept.bind(this),
+      open: this.#open.bind(this),
+      drop: this.#drop.bind(this),
+      markDown: this.#markDown.bind(this),
+      updateDeadline: this.#updateDeadline.bind(this),
+      notify: (cx, link, id) => {
+        const message = listener.notificationFor(id);
+        if (message !== undefined) this.#sendWithReport(cx, link, message);
+      },
+    });
     this.#listener = listener;
     this.#prng = prng;
   }
@@ -102,7 +115,7 @@ export class Links {
     if (peer === undefined) return;
     peer.last = message;
     peer.waiting = true;
-    this.#dropUnconfirmed(cx, peer);
+    this.#checks.dropUnconfirmed(cx, peer);
     if (peer.link !== undefined) return this.#flush(cx, peer, peer.link);
     peer.wanted = true;
     this.#dialIfDue(cx, peer);
@@ -193,7 +206,7 @@ export class Links {
       if (this.admission.isOn) Object.assign(link, { state: "greeted", until: peer.retryAt });
       else this.#drop(cx, link);
     } else if (key === undefined) this.#open(cx, link, peer);
-    else this.#openDialled(cx, link, peer);
+    else this.#checks.openDialled(cx, link, peer);
     this.#updateDeadline();
     return true;
   }
@@ -203,7 +216,7 @@ export class Links {
     if (link === undefined) return this.admission.questions.onReceived(cx, conn, bytes);
     if (link.state === "greeting") this.#onGreetingBytes(cx, link, bytes);
     else if (link.state === "open") this.#onFrameBytes(cx, link, bytes);
-    else if (link.state === "greeted") this.#onGreetedBytes(cx, link, bytes);
+    else if (link.state === "greeted") this.#checks.onGreetedBytes(cx, link, bytes);
     this.#updateDeadline();
     return true;
   }
@@ -332,8 +345,8 @@ export class Links {
     const { id } = greeting;
     const rest = head.subarray(greeting.length);
     if (!this.admission.isOn || id === "anonymous" || id <= this.#host.myId) this.#accept(cx, link, greeting, rest);
-    else if (id >= ASKER) this.#onQuestion(cx, link, id - ASKER, asKey(greeting.addresses[0]));
-    else this.#confirm(cx, link, { ...greeting, id }, rest);
+    else if (id >= ASKER) this.#checks.onQuestion(cx, link, id - ASKER, asKey(greeting.addresses[0]));
+    else this.#checks.confirm(cx, link, { ...greeting, id }, rest);
   }
 
   /** `rest` has followed the greeting. */
@@ -356,7 +369,7 @@ export class Links {
     peer.advertised = usableAddresses(greeting.addresses);
     peer.down = false;
     if (peer.id > myId) return peer;
-    this.#endGreeting(cx, link, peer);
+    this.#checks.endGreeting(cx, link, peer);
     // A recent link may have been opened while this greeting was in flight. An older one is broken on the peer's side.
     if (peer.link !== undefined) {
       if (cx.now - peer.link.since < CALLBACK_WAIT) return undefined;
@@ -382,116 +395,10 @@ export class Links {
       this.#drop(cx, peer.attempt);
       peer.attempt = undefined;
     }
-    if (this.admission.isOn) this.#noteOpened(cx, link, peer);
+    if (this.admission.isOn) this.#checks.noteOpened(cx, link, peer);
     cx.facts.log("debug", "an election link is up", { server: peer.id });
     if (peer.last !== undefined) this.#flush(cx, peer, link);
     this.#listener.onReachabilityChanged(cx);
-  }
-
-  // Admission
-
-  #onQuestion(cx: Context, link: Link, asker: number, key: Address | undefined): void {
-    const dialled = [...this.#conns.values()].flatMap(({ peer, to }) => (peer?.id === asker && to) || []);
-    const verdict = this.admission.verdictOn(cx, { id: asker, key }, dialled);
-    // `vivarium doctor` asks without a key, for the configuration in the notification.
-    this.#answer(cx, link, verdict, key === undefined ? ASKER + asker : undefined);
-  }
-
-  #confirm(cx: Context, link: Link, greeting: Greeting & { readonly id: number }, rest: Uint8Array): void {
-    const { id } = greeting;
-    const key = asKey(greeting.addresses[0]);
-    link.state = "confirming";
-    link.until = Infinity;
-    cx.pause(link.conn);
-    // An election does not wait for a voter that is down.
-    const known = this.#peers.get(id);
-    if (known !== undefined) known.down = false;
-    this.admission.check(cx, { id, key }, this.#host.view.configs(), (then, outcome) => {
-      if (link.state !== "confirming" || !this.#conns.has(link.conn)) return;
-      then.resume(link.conn);
-      if (outcome.cause === undefined || outcome.cause === "unlisted") {
-        link.confirmedAt = outcome.address;
-        link.verdict = key && { cause: outcome.cause };
-        this.#accept(then, link, greeting, rest);
-      } else this.#deny(then, link, id, outcome, key !== undefined);
-      this.#updateDeadline();
-    });
-  }
-
-  /** A smaller id has asked this server to connect back. */
-  #endGreeting(cx: Context, link: Link, peer: RemotePeer): void {
-    const pause = cx.now - peer.greetedAt;
-    // Greetings that have piled up while this server stalled count as one.
-    if (pause < CALLBACK_WAIT / 2) return this.#drop(cx, link);
-    peer.greetings = pause > 2 * CALLBACK_WAIT ? 1 : peer.greetings + 1;
-    peer.greetedAt = cx.now;
-    if (peer.greetings < GREETINGS_MAX || this.admission.stillCounts(peer.id, undefined)) return this.#drop(cx, link);
-    const [address] = addressesOf(this.#host.view, peer.id, []);
-    this.#deny(cx, link, peer.id, { cause: peer.link === undefined ? "unanswered" : "disowned", address }, true);
-  }
-
-  #onGreetedBytes(cx: Context, link: Link, bytes: Uint8Array): void {
-    link.frames.accept(bytes);
-    const status = link.frames.next();
-    if (status === "partial") return link.frames.keep();
-    if (status === "frame" && link.peer!.link === undefined) this.#takeVerdict(cx, link, link.peer!);
-    this.#drop(cx, link);
-  }
-
-  /** An address from a greeting is dialled only after the listed ones have failed. */
-  #openDialled(cx: Context, link: Link, peer: RemotePeer): void {
-    const listed = addressesOf(this.#host.view, peer.id, []);
-    link.confirmedAt = listed.find((address) => address === link.to);
-    if (!this.admission.stillCounts(peer.id, link.confirmedAt)) {
-      peer.advertised = [];
-      this.#deny(cx, link, peer.id, { cause: "unanswered", address: listed[0] }, true);
-      return this.#markDown(cx, peer, "unreachable");
-    }
-    link.awaitsVerdict = link.confirmedAt !== undefined;
-    if (!this.#host.view.has(peer.id)) link.verdict = { cause: "unlisted" };
-    this.#open(cx, link, peer);
-  }
-
-  /** The notification has the configuration, from which a member learns that a reconfig has moved its port. */
-  #deny(cx: Context, link: Link, id: number, denial: Denial, readsVerdicts: boolean): void {
-    this.admission.record.onDenied(cx, id, link.from ?? link.to, denial);
-    this.#answer(cx, link, readsVerdicts ? denial : undefined, id);
-  }
-
-  #answer(cx: Context, link: Link, verdict: Verdict | undefined, notified: number | undefined): void {
-    link.state = "answered";
-    link.until = cx.now + Math.min(CALLBACK_WAIT, this.#host.ensemble.electionConnectTimeout);
-    if (verdict !== undefined) cx.send(link.conn, encodeVerdict(verdict));
-    const message = notified === undefined ? undefined : this.#listener.notificationFor(notified);
-    if (message !== undefined) this.#sendWithReport(cx, link, message);
-  }
-
-  #noteOpened(cx: Context, link: Link, { id }: RemotePeer): void {
-    const { record } = this.admission;
-    // If the other end still refuses this server, it says so at once.
-    record.onAdmittedBy(id);
-    if (this.#host.view.has(id)) record.onAdmitted(id);
-    else if (id >= 0) record.onUnlisted(cx, id, link.from ?? link.to);
-  }
-
-  /** Closes a link that was opened before its id had its present host here. Returns whether it has. */
-  #dropUnconfirmed(cx: Context, peer: RemotePeer): boolean {
-    if (peer.link === undefined || this.admission.stillCounts(peer.id, peer.link.confirmedAt)) return false;
-    this.#drop(cx, peer.link);
-    peer.link = undefined;
-    return true;
-  }
-
-  /** Returns false if the frame is no verdict. */
-  #takeVerdict(cx: Context, link: Link, { id }: RemotePeer): boolean {
-    const { bytes, start, end } = link.frames;
-    const verdict = readVerdict(bytes, start, end);
-    if (link.awaitsVerdict) this.admission.record.onSeen(id, verdict !== undefined);
-    link.awaitsVerdict = false;
-    link.isDenied ||= verdict?.cause !== undefined && verdict.cause !== "unlisted";
-    if (verdict?.cause !== undefined && this.#host.view.has(id))
-      this.admission.record.onDeniedBy(cx, id, { cause: verdict.cause, address: verdict.address });
-    return verdict !== undefined;
   }
 
   // Messages
@@ -530,8 +437,8 @@ export class Links {
         return this.#listener.onReachabilityChanged(cx);
       }
       if (status === "partial") break;
-      if (this.#dropUnconfirmed(cx, peer)) return this.#listener.onReachabilityChanged(cx);
-      if (this.#takeVerdict(cx, link, peer)) continue;
+      if (this.#checks.dropUnconfirmed(cx, peer)) return this.#listener.onReachabilityChanged(cx);
+      if (this.#checks.takeVerdict(cx, link, peer)) continue;
       this.#listener.onFrame(cx, peer.id, frames.bytes, frames.start, frames.end);
       // The listener may have closed the link.
       if (link.state !== "open") return;

@@ -60,7 +60,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "stray-server-asks-to-follow": patch("Q4", "core/zab/leader/callers.js", "outcome.cause !== undefined", "false"),
   "stray-server-votes": patch(
     "Q4",
-    "core/election/links.js",
+    "core/election/link-admission.js",
     'outcome.cause === undefined || outcome.cause === "unlisted"',
     "true",
   ),
