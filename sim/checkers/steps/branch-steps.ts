@@ -65,6 +65,8 @@ export class BranchSteps extends ZabSteps implements Observer {
   readonly #proxies = new Set<string>();
   /** Servers that have continued one history with another, until a SNAP. H2 judges that. */
   readonly #mixed = new Set<string>();
+  /** The SNAPs of servers that have restarted as damaged. Only a salvage shows whether they have stored the tree. */
+  readonly #unreadSnaps = new Map<string, { readonly branch: Branch; readonly zxid: number }>();
 
   constructor(setup: BranchSetup, report: ReportStep) {
     super(setup, report);
@@ -98,6 +100,7 @@ export class BranchSteps extends ZabSteps implements Observer {
     for (const file of ["acceptedEpoch", "currentEpoch"] as const) server[file] = disks.writtenEpochOf(host, file) || 0;
     server.isDamaged = isDamaged;
     this.installing.delete(host);
+    this.#unreadSnaps.delete(host);
     for (const servers of [this.#mixed, this.#proxies, this.#aheadOfLeader]) servers.delete(host);
     this.reconfigure(host);
   }
@@ -216,6 +219,22 @@ export class BranchSteps extends ZabSteps implements Observer {
     const pending = learner.link!.install!;
     super.install(learner);
     this.#onInstalled(learner, pending);
+  }
+
+  override endInstall(server: Server, peer: Peer): void {
+    const { name, link } = server;
+    const theirs = this.installing.has(name) && link?.install?.how === "SNAP" && this.#branches.get(link.term);
+    super.endInstall(server, peer);
+    if (this.applied(name, peer) < 0)
+      return void (theirs && this.#unreadSnaps.set(name, { branch: theirs, zxid: link.install!.zxid }));
+    const unread = this.#unreadSnaps.get(name);
+    this.#unreadSnaps.delete(name);
+    if (unread === undefined || this.applied(name, peer, unread.branch) !== unread.zxid) return;
+    const hasTreeOf = (branch: Branch): boolean => {
+      const model = modelOf(branch, unread.zxid);
+      return model !== undefined && model.difference(peer.database!.tree, CONFIG_PATH) === undefined;
+    };
+    if (hasTreeOf(unread.branch) && !hasTreeOf(this.state)) this.#move(server, unread.branch);
   }
 
   /** A SNAP of another history may have the zxid that the server had before. */

@@ -26,6 +26,9 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "first-key-is-stored-after-the-faults": {
     bug: patch("L9", "sim/run/phases/aftermath.js", "if («!isDue()»)", "true"),
   },
+  "salvage-reads-the-snap-of-another-history": {
+    bug: patch("F6", "sim/checkers/steps/branch-steps.js", "hasTreeOf(unread.branch)", "false"),
+  },
   "flipped-bit-leaves-a-snapshot-intact": {
     bug: patch("H5", "sim/run/procedures/files.js", "readFrame(name, changed) === undefined", "true"),
   },
