@@ -92,6 +92,8 @@ export class Holds implements Observer, Inspector {
   premises = 0;
   readonly #setup: HoldSetup;
   readonly #members = new DefaultMap<string, Member>(() => new Member());
+  /** An end stays open until its late close arrives, even if its process has exited by then. */
+  readonly #exitedAt = new Map<string, Micros>();
   /** Each close at a limit excuses one connection. */
   #closedAtLimits = 0;
 
@@ -118,7 +120,8 @@ export class Holds implements Observer, Inspector {
 
   #begin(host: string, member: Member): void {
     const { contacts, clockOf, peerOf } = this.#setup;
-    const open = [...contacts.of(host)].filter((one) => one.isGranted && isOpen(one));
+    const exitedAt = this.#exitedAt.get(host) ?? -1;
+    const open = [...contacts.of(host)].filter((one) => one.isGranted && isOpen(one) && one.openedAt > exitedAt);
     member.gaps.push({
       epoch: member.epoch,
       role: member.role,
@@ -191,6 +194,7 @@ export class Holds implements Observer, Inspector {
   }
   onExit(host: string): void {
     this.#members.delete(host);
+    this.#exitedAt.set(host, this.#setup.now());
   }
 
   afterEvent(host: SimHost, event: Traced): void {

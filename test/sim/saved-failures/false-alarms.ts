@@ -274,4 +274,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     bug: patch("H5", "sim/run/procedures/await-steps.js", "run.servingQuorums.wasStruckBelow(epoch)", "false"),
     reaches: "history set aside",
   },
+  "late-close-of-an-earlier-process": {
+    bug: patch("S2", "sim/checkers/holds.js", "one.openedAt > exitedAt", "true"),
+  },
 };
