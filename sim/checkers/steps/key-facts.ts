@@ -17,6 +17,9 @@ interface Host {
   hasSetting?: boolean;
   /** Set once it has been an obstacle: the last epoch in which it has served without being one. */
   clearedIn?: number;
+  /** Its id at its first start. A leader knows an obstacle by its id, so serving with another one clears nothing. */
+  firstId?: number | undefined;
+  hasAnotherId?: boolean;
 }
 
 export class KeyFacts {
@@ -35,14 +38,17 @@ export class KeyFacts {
     return this.hasForeignPeer || [...this.#hosts.values()].some(isObstacle);
   }
 
-  onStarted(name: string, hasSetting: boolean): void {
+  onStarted(name: string, hasSetting: boolean, id?: number): void {
     const host = this.#hosts.of(name);
+    host.firstId ??= id;
+    host.hasAnotherId = id !== host.firstId;
     host.hasSetting = hasSetting;
     if (hasSetting) host.clearedIn = 0;
   }
 
   onServing(name: string, epoch: number): void {
     const host = this.#hosts.of(name);
+    if (host.hasAnotherId === true) return;
     if (host.clearedIn !== undefined && !host.hasSetting && !host.hasFailedWrite) host.clearedIn = epoch;
   }
 

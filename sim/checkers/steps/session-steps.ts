@@ -57,7 +57,9 @@ export interface SessionSetup {
   readonly sessionsOf?: (host: string) => Sessions;
   /** Whether the server's history has the closeSession. No event reports one that is replayed from a log. */
   readonly hasClosed: (host: string, session: bigint) => boolean;
-  readonly serverOf: (host: string) => { readonly tree: DataTree; readonly config: ServerConfig } | undefined;
+  readonly serverOf: (
+    host: string,
+  ) => { readonly tree: DataTree; readonly config: ServerConfig; readonly id?: number } | undefined;
 }
 
 interface Serving {
@@ -98,7 +100,8 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   }
 
   onRecovered(host: string): void {
-    this.keys.onStarted(host, this.#setup.serverOf(host)?.config.secretSessionPasswords === false);
+    const server = this.#setup.serverOf(host);
+    this.keys.onStarted(host, server?.config.secretSessionPasswords === false, server?.id);
     if (!this.#setup.isStandalone(host)) return;
     this.keys.onLeading(host, true);
     this.keys.onServing(host, 1);

@@ -37,7 +37,7 @@ export class StepChecker {
     this.servers = new ServerSteps(this.zab);
     const serverOf = (host: string) => {
       const peer = setup.peerOf(host);
-      return peer?.database && { tree: peer.database.tree, config: peer.config };
+      return peer?.database && { tree: peer.database.tree, config: peer.config, id: peer.myId };
     };
     const hasClosed = (host: string, session: bigint): boolean =>
       this.zab.hasClosed(host, session, setup.disks.payloads);

@@ -277,4 +277,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "late-close-of-an-earlier-process": {
     bug: patch("S2", "sim/checkers/holds.js", "one.openedAt > exitedAt", "true"),
   },
+  "obstacle-returns-with-another-id": {
+    bug: patch("E4", "sim/checkers/steps/key-facts.js", "host.hasAnotherId === true", "false"),
+  },
 };
