@@ -6,6 +6,8 @@
  * on timers (link.ts), so it finds a restarted voter sooner. At an election's timeout it replaces a silent link.
  *
  * A link to a member opens only if link-admission.ts has confirmed the other end. Any other server may ask who leads.
+ *
+ * Dialling, accepting and closing are in one class, because each of them can replace a peer's only link.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../actor.ts";
 import type { Invalid } from "../base/invalid.ts";

@@ -1,5 +1,5 @@
 /**
- * The connections on which this server asks whoever listens at a member's election address whether it has made a call.
+ * The connections on which this server asks the process at a member's election address whether it has made a call.
  * This release answers with a verdict. Apache's servers and earlier releases answer the query that follows the
  * question, which shows that they send no keys. So the listener decides whether a call needs a key, and not the caller.
  */
