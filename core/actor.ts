@@ -261,7 +261,13 @@ export type ServerMark =
   | "submittedAgain"
   | "reconfigHeld"
   | "passwordsOutdated"
-  | "publicPasswords";
+  | "publicPasswords"
+  | "lostKeyTaken"
+  | "foreignKeyReplaced"
+  | "loginBehindRead"
+  | "forkedAtRecord"
+  | "startKept"
+  | "logBehindRecord";
 
 /** `order`: proposals or commits out of order. `digest`: a tree that lacks the digest of its txn. */
 export type Refusal = "file" | "message" | "order" | "digest" | "write";

@@ -134,6 +134,8 @@ export class SessionPasswords {
     const before = latest ?? (this.#isKeyLost ? stateAfterLoss(this.#key) : firstState(this.#key, earlierMembers));
     // The clients of a backup's sessions have the passwords of a key that is not here.
     const hasSessions = facts.hasSessions && !(latest === undefined && this.isSeeded && earlierMembers.length === 0);
+    if (latest?.isSecret === true && latest.key !== this.#key && hasSessions)
+      cx.facts.mark?.(this.state === undefined ? "lostKeyTaken" : "foreignKeyReplaced");
     const stateWith = (own: Obstacle | undefined): PasswordState =>
       nextState(withObstacles(before, [...heard, [serverId, own]]), hasSessions);
     const state = versioned(before, stateWith(this.ownObstacle), epoch);

@@ -156,7 +156,7 @@ const TABLE = {
   ],
   E4: [
     "passwords are secret",
-    "A session's password does not follow from its id, unless a server asks for that, cannot check another, or has lost the key.",
+    "A session's password does not follow from its id, unless a server asks for that, cannot check another, or has lost both the key and the record that there was one. After a change to secret passwords has settled, the old password resumes no session.",
   ],
   S1: [
     "dead sessions are not served",

@@ -8,19 +8,24 @@ import { scenario } from "../scenario/scenario.ts";
 import { drawDisk } from "./draw-scenario.ts";
 import { drawSettings } from "./draw-settings.ts";
 import { ProcedureDraft, SAMPLES } from "./procedure-draft.ts";
+import type { Result } from "./procedures.ts";
 import { PROCEDURES } from "./procedures.ts";
 
 /** The latest time at which faults heal. They heal sooner if a step has waited too long. */
 const CALM_AT: Millis = 60_000;
 
 export function drawProcedure(seed: number, chosen?: string): Scenario {
-  const prng = new Prng(seed).fork("procedure");
   // Every seventh seed has a procedure, but some of each 13 have other scenarios. Neither number divides that of the
   // kinds, so these come in turn.
   const kinds = Object.keys(PROCEDURES);
   const kind = chosen ?? kinds[Math.abs(seed) % kinds.length]!;
+  return drawProcedureBy(seed, kind, PROCEDURES[kind]!);
+}
+
+export function drawProcedureBy(seed: number, kind: string, generate: (draft: ProcedureDraft) => Result): Scenario {
+  const prng = new Prng(seed).fork("procedure");
   const draft = new ProcedureDraft(prng);
-  const { servers, clones } = PROCEDURES[kind]!(draft);
+  const { servers, clones } = generate(draft);
   draft.finish(servers);
   const { steps, reconfigEnabled } = draft;
   const sample = SAMPLES[draft.sample];

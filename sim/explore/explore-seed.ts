@@ -14,7 +14,7 @@ import type { Coverage } from "../search/coverage.ts";
 import type { Choices } from "./choices.ts";
 import { allowsAny, drawOptions, hasDefaults } from "./choices.ts";
 import { drawBusy } from "./draw-busy.ts";
-import { drawConformance } from "./draw-conformance.ts";
+import { drawProbe } from "./draw-probe.ts";
 import { drawDeadSession } from "./draw-dead-session.ts";
 import type { DenseRun } from "./draw-dense.ts";
 import { drawDense, drawStandaloneDense } from "./draw-dense.ts";
@@ -25,6 +25,7 @@ import { drawSmall } from "./draw-small.ts";
 import { drawStandalone } from "./draw-standalone.ts";
 import { deposedLeaderOf, drawProfiled, electionOf, incidentOf, loadOf, removalsOf } from "./occasional-runs.ts";
 import { PROCEDURE_FROM } from "./procedure-draft.ts";
+import { runSafeguard } from "./safeguards.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
 import { isSurveySeed, PERIOD, surveyOf } from "./survey.ts";
@@ -161,6 +162,10 @@ const FURTHER_RUNS: readonly FurtherRuns[] = [
     when: ({ choices }) => choices.standalone !== true,
     run: (search, { seed, choices }) => runDense(search, electionOf(seed, choices)),
   },
+  {
+    when: ({ choices }) => hasDefaults(choices),
+    run: (search, { seed, choices }) => runSafeguard(search, seed, choices.standalone),
+  },
 ];
 
 /** The seed's first scenario. */
@@ -183,7 +188,7 @@ function firstRunOf(draw: Draw): { readonly scenario: Scenario; readonly plannin
 
 function drawLoneProbe({ seed, choices, options }: Draw): Scenario | undefined {
   const name = CONFORMANCE_NAMES[(seed % PERIOD) - LONE_PROBES_FROM];
-  return name && drawConformance(seed, name, options, choices.standalone === true);
+  return name && drawProbe(seed, name, options, choices.standalone === true);
 }
 
 function runSurvey(search: SeedSearch, { seed, choices, options }: Draw): void {

@@ -3,7 +3,8 @@ import { formatFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../base/invariants.ts";
 import { PROCEDURE_PREMISE } from "../scenario/procedure.ts";
 import { CROSSINGS } from "../run/crossings.ts";
-import { formatMark, MARKS, STANDALONE_MARKS } from "../run/marks.ts";
+import type { Mark } from "../run/marks.ts";
+import { formatMark, isSafeguard, MARKS, STANDALONE_MARKS } from "../run/marks.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
 import { formatCoverage } from "../search/coverage.ts";
@@ -40,7 +41,13 @@ export function formatCampaign(report: CampaignReport, verbose = false): string[
 function formatDetails(report: CampaignReport, runs: number): string[] {
   const { marks, premises, search } = report;
   const expected = report.choices.standalone === true ? STANDALONE_MARKS : MARKS;
-  const missing = expected.filter((mark) => marks[mark] === undefined);
+  const formatReached = (all: readonly Mark[], reached: string, unreached: string): string[] => {
+    const missing = all.filter((mark) => marks[mark] === undefined);
+    return [
+      `${reached}: ${all.length - missing.length} of ${all.length}`,
+      ...(missing.length === 0 ? [] : [`${unreached}: ${missing.map(formatMark).join(", ")}`]),
+    ];
+  };
   const idle = Object.keys(premises).filter((name) => premises[name] === 0);
   const procedures = Object.entries(premises)
     .flatMap(([name, times]) =>
@@ -51,8 +58,12 @@ function formatDetails(report: CampaignReport, runs: number): string[] {
     .map(([name, times]) => `${waiverLabel(name)} ${times} (${((100 * times) / runs).toFixed(1)} %)`)
     .sort();
   return [
-    `protocol branches covered: ${expected.length - missing.length} of ${expected.length}`,
-    ...(missing.length === 0 ? [] : [`not covered: ${missing.map(formatMark).join(", ")}`]),
+    ...formatReached(
+      expected.filter((mark) => !isSafeguard(mark)),
+      "protocol branches covered",
+      "not covered",
+    ),
+    ...formatReached(expected.filter(isSafeguard), "safeguards that decided", "never decided"),
     ...formatCrossed(search?.crossed),
     ...formatCoverage(search?.faultPoints ?? {}),
     ...(search === undefined || search.triggers === 0

@@ -12,6 +12,8 @@ export type Outcome = Pick<ProcedureStep & { op: "awaitLeader" }, "keeps" | "acc
 export const PROCEDURE_FROM: Millis = 400;
 /** Delays between two starts: from none to more than an election takes. */
 const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];
+/** Enough for the slowest generated disk to write a small file twice. */
+const RECORD_TIME: Millis = 100;
 
 /** The settings that decide what an operator has to do: no wait of empty voters and no check of callers, a real server's, and the production guide's. */
 export const SAMPLES = {
@@ -55,6 +57,13 @@ export class ProcedureDraft {
   /** Ends the setup: the next step is the first of the procedure itself. */
   begin(): void {
     this.#at = PROCEDURE_FROM;
+  }
+
+  /** Returns the time within which a member then has a commit in its file `lastCommitted`. */
+  recordCommitsOften(): Millis {
+    const interval = pick(this.prng, [5, 20]);
+    this.ensemble = { ...this.ensemble, commitRecordInterval: interval };
+    return 2 * interval + RECORD_TIME;
   }
 
   configure(servers: Servers, all: Servers = servers): void {

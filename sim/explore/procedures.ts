@@ -8,14 +8,11 @@ import { nameOf } from "../base/names.ts";
 import { missingVolumes } from "./missing-volumes.ts";
 import type { ProcedureDraft } from "./procedure-draft.ts";
 
-interface Result {
+export interface Result {
   /** The ensemble that serves in the end. */
   readonly servers: readonly string[];
   readonly clones?: readonly string[];
 }
-
-/** Enough for the slowest generated disk to write a small file twice. */
-const RECORD_TIME = 100;
 
 export const PROCEDURES: Readonly<Record<string, (draft: ProcedureDraft) => Result>> = {
   seed,
@@ -114,23 +111,25 @@ function restoreFiles(draft: ProcedureDraft): Result {
   return { servers };
 }
 
-/** A quorum goes back to copies of its volumes, and serves. A member that knows of later commits keeps them for a choice. */
-function oldVolumes(draft: ProcedureDraft): Result {
+/**
+ * A quorum goes back to copies of its volumes, and serves. A member that knows of later commits keeps them for a choice.
+ * If they are all of one epoch, it knows them only from its file `lastCommitted`.
+ */
+export function oldVolumes(draft: ProcedureDraft, isOneEpoch: boolean = false): Result {
   const servers = drawServers(draft);
   const old = draft.shuffled(servers);
   const current = old.splice(0, draft.rarely(2) ? 1 : servers.length >> 1);
-  const interval = pick(draft.prng, [5, 20]);
-  draft.ensemble = { commitRecordInterval: interval };
+  const recordTime = draft.recordCommitsOften();
   draft.create(servers);
   draft.add({ op: "backup", servers: old });
-  for (let epochs = pick(draft.prng, [1, 1, 2, 3]); epochs > 0; epochs--) {
+  for (let epochs = isOneEpoch ? 1 : pick(draft.prng, [1, 1, 2, 3]); epochs > 0; epochs--) {
     draft.write(servers);
     if (epochs === 1) break;
     draft.stop(servers);
     draft.start(servers);
   }
   // A killed member knows only of the commits that it has had the time to record.
-  draft.add(draft.rarely(2) ? { op: "stop", servers } : { op: "kill", servers, after: 2 * interval + RECORD_TIME });
+  draft.add(draft.rarely(2) ? { op: "stop", servers } : { op: "kill", servers, after: recordTime });
   draft.add({ op: "restore", servers: old, part: "directory" });
   for (let starts = pick(draft.prng, [1, 1, 2, 4]); starts > 0; starts--) {
     draft.start(old);
@@ -141,7 +140,7 @@ function oldVolumes(draft: ProcedureDraft): Result {
   if (startsTogether) draft.stop(old);
   draft.begin();
   draft.startInAnyOrder(startsTogether ? servers : current);
-  draft.awaitLeader(servers, draft.rarely(4) ? {} : { keeps: "oldest" });
+  draft.awaitLeader(servers, !isOneEpoch && draft.rarely(4) ? {} : { keeps: "oldest" });
   return { servers };
 }
 
@@ -504,7 +503,7 @@ function createMaybeByReconfig(draft: ProcedureDraft, servers: readonly string[]
   draft.growByReconfig(servers.slice(0, -1), servers.slice(-1));
 }
 
-function drawServers(draft: ProcedureDraft): string[] {
+export function drawServers(draft: ProcedureDraft): string[] {
   return hosts(1, draft.rarely(5) ? 5 : 3);
 }
 
@@ -525,6 +524,6 @@ function hosts(first: number, count: number): string[] {
   return Array.from({ length: count }, (_, i) => nameOf(first + i));
 }
 
-function without(servers: readonly string[], others: readonly string[]): string[] {
+export function without(servers: readonly string[], others: readonly string[]): string[] {
   return servers.filter((server) => !others.includes(server));
 }

@@ -3,9 +3,9 @@
  * dense runs have every focus.
  */
 import { Prng } from "../../core/base/prng.ts";
-import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
+import { CLIENT_PROBE_NAMES, CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { drawConformance } from "./draw-conformance.ts";
+import { drawProbe } from "./draw-probe.ts";
 import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawSmall } from "./draw-small.ts";
@@ -33,16 +33,17 @@ export function surveyOf(seed: number, options: DrawOptions, servers: "ensemble"
   const prng = new Prng(seed).fork("survey");
   let dealt = 0;
   const share = <T>(all: readonly T[]): T[] => all.filter(() => dealt++ % SURVEY_SEEDS === nth);
-  const runs = share(CONFORMANCE_NAMES).map((name) => drawConformance(seed, name, options, servers === "standalone"));
+  const runs = share(CONFORMANCE_NAMES).map((name) => drawProbe(seed, name, options, servers === "standalone"));
   if (servers !== "standalone")
     runs.push(...share(Object.keys(OPERATIONS)).map((name) => drawSmall(prng.next(), options, name)));
   if (servers === "any")
     runs.push(
-      ...share(QUORUM_PROBES).map((name) => drawConformance(seed, name, { ...options, servers: 5 }, false)),
-      ...share(STANDALONE_PROBES).map((name) => drawConformance(seed, name, options, true)),
+      ...share(QUORUM_PROBES).map((name) => drawProbe(seed, name, { ...options, servers: 5 }, false)),
+      ...share(STANDALONE_PROBES).map((name) => drawProbe(seed, name, options, true)),
       ...share(Object.keys(PROCEDURES)).map((kind) => drawProcedure(prng.next(), kind)),
       ...share([...CAUSES.keys()]).map((cause) => drawDeadSession(prng.next(), cause, options)),
       ...share(["SNAP", "DIFF"] as const).map((sync) => drawBusy(prng.next(), sync)),
     );
+  runs.push(...share(CLIENT_PROBE_NAMES).map((name) => drawProbe(seed, name, options, servers === "standalone")));
   return runs.flatMap((one) => (one ? [{ ...one, name: one.name.replace(/\d+$/, `${seed}`), failFast: true }] : []));
 }

@@ -53,6 +53,11 @@ export class FaultLog {
     return [...this.active.filter((one) => !this.#endsAtStart(one)), ...waiting];
   }
 
+  /** When the last strike has ended, or will end if nothing intervenes. */
+  get endsAt(): Micros {
+    return this.strikes.reduce((latest, { until }) => Math.max(latest, until), 0);
+  }
+
   /** Call it just before the injection. */
   struck(fault: Fault, scheduled: Fault, effect?: Effect): Strike {
     const at = this.#now();

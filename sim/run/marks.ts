@@ -21,6 +21,8 @@ interface Row {
   readonly reportedAs?: readonly ServerMark[];
   /** A campaign on a standalone server should cover it. */
   readonly standalone?: true;
+  /** A check that runs often, and decides only in a rare state. It is marked only where it changes the outcome. */
+  readonly safeguard?: true;
 }
 
 /** All marks, in the order of printing. The keys are in stored reports. */
@@ -78,7 +80,17 @@ const TABLE = {
   "missed event told on return": { label: "missed watch event delivered after a reconnect" },
   "container reaped": {},
   "TTL node reaped": {},
+  "lost key taken from a learner": { safeguard: true, reportedAs: ["lostKeyTaken"] },
+  "leader's foreign key replaced": { safeguard: true, reportedAs: ["foreignKeyReplaced"] },
+  "old password refused": { safeguard: true, standalone: true },
+  "login behind a waiting read": { safeguard: true, reportedAs: ["loginBehindRead"], standalone: true },
+  "fork at the recorded commit": { safeguard: true, reportedAs: ["forkedAtRecord"] },
+  "clock far behind the ensemble's start": { safeguard: true, reportedAs: ["startKept"] },
+  "log behind the recorded commit": { safeguard: true, reportedAs: ["logBehindRecord"] },
 } as const;
+export type Safeguard = {
+  [Key in keyof typeof TABLE]: (typeof TABLE)[Key] extends { readonly safeguard: true } ? Key : never;
+}[keyof typeof TABLE];
 /** Runs are not expected to need an operator, so that mark is counted but never reported as missing. */
 export type Mark = keyof typeof TABLE | "log cut by its operator";
 
@@ -86,6 +98,10 @@ const ROWS: Readonly<Partial<Record<Mark, Row>>> = TABLE;
 export const MARKS: readonly Mark[] = Object.keys(TABLE) as Mark[];
 export const STANDALONE_MARKS: readonly Mark[] = MARKS.filter((mark) => ROWS[mark]!.standalone);
 const SERVER_MARKS = new Map(MARKS.flatMap((mark) => ROWS[mark]!.reportedAs?.map((one) => [one, mark]) ?? []));
+
+export function isSafeguard(mark: Mark): mark is Safeguard {
+  return ROWS[mark]?.safeguard === true;
+}
 
 export function formatMark(mark: Mark): string {
   return ROWS[mark]?.label ?? mark;

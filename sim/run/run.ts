@@ -279,6 +279,7 @@ export class Run implements CheckedRun {
     for (const { atEnd } of this.#checks) atEnd?.();
     if (verdict.hasStalled && this.kind === "ensemble") marks.mark("too many damaged to repair");
     marks.countClientMarks(history);
+    if (history.modes.has("old password refused")) marks.mark("old password refused");
     const premises = this.#checks.flatMap((check) => Object.entries(check.premises?.() ?? {}));
     const unchecked = [...this.#checks.flatMap((check) => check.unchecked?.() ?? []), ...this.unchecked];
     const uncheckedSteps = unchecked.filter((part) => part !== undefined);

@@ -325,6 +325,10 @@ const STEP: Keys = {
     "A `reconnect` step with `wrongPassword` first tries to resume the session with a wrong password, which must be",
     "refused.",
   ],
+  oldPassword: [
+    "A `reconnect` step with `oldPassword` first tries the password that the session had before its present one, if any.",
+    "The invariants E2 and E4 decide whether the server must accept it or refuse it.",
+  ],
   how: [
     "A `misbehave` step opens another connection from the client's address to its present server, and does",
     "something wrong or odd there.",
@@ -435,7 +439,9 @@ const PROCEDURE: Keys = {
     "- `start`, `stop`, `kill`: the operator starts the servers, or ends them with SIGTERM or SIGKILL.",
     "- `backup`: the operator copies each server's data, also while it runs.",
     "- `restore`: the operator replaces the data with a `part` of the backup of `from` (default: its own): a",
-    "  `snapshot`, the `history` (snapshots and logs) or the `directory`.",
+    "  `snapshot`, the `history` (snapshots and logs) or the `directory`. `apache` is the history with its epoch files,",
+    "  as Apache's server leaves it. `logs` replaces only the logs, as when their volume goes back to an earlier state.",
+    "- `stepWall`: the servers' wall clocks are set forward `by` so many milliseconds, or back if that is negative.",
     "- `empty`, `damage`: the operator replaces the volumes with empty ones; flips a bit in every snapshot.",
     "- `unmountLogs`, `mountLogs`: the operator takes all transaction logs away; puts them back in place of any new ones.",
     "- `unmountData`, `mountData`: the same for the other files, which are in `dataDir`.",

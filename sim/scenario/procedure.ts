@@ -5,15 +5,20 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { Schema } from "../base/schema.ts";
-import { atMost, count, exactly, flag, instant, millis, oneOf, text } from "../base/schema.ts";
+import { atMost, count, exactly, flag, instant, millis, oneOf, text, whole } from "../base/schema.ts";
 import { list, plural } from "../base/text.ts";
 
 /** The kinds of fault that a procedure may be combined with. None of them loses durable data. */
 export const PROCEDURE_FAULTS: readonly string[] = ["crash", "stop", "pause", "partition", "cut", "slow", "slowDisk"];
 
 export const BACKUP_PARTS = ["snapshot", "history", "directory"] as const;
-/** `history`: all snapshots and logs. `directory`: the epochs and every other file as well. */
-export type BackupPart = (typeof BACKUP_PARTS)[number];
+/** No runbook restores these. A wrong volume, or one that goes back to an earlier state, does. */
+const VOLUME_PARTS = ["apache", "logs"] as const;
+/**
+ * `history`: all snapshots and logs. `directory`: the epochs and every other file as well. `apache`: the history and the
+ * epochs, which is all that Apache's server stores. `logs`: only those, and the server keeps its other files.
+ */
+export type BackupPart = (typeof BACKUP_PARTS)[number] | (typeof VOLUME_PARTS)[number];
 
 type Action =
   | { readonly op: "start" | "stop" | "kill" | "empty" | "damage" | "backup" }
@@ -31,6 +36,8 @@ type Action =
   | { readonly op: "configure"; readonly members: readonly string[]; readonly observers?: readonly string[] }
   /** Replaces the data with the last backup of `from`, by default the server's own. */
   | { readonly op: "restore"; readonly part: BackupPart; readonly from?: string }
+  /** Sets the wall clocks forward, or back if `by` is negative. */
+  | { readonly op: "stepWall"; readonly by: Millis }
   /** Makes `servers` the voters. */
   | { readonly op: "reconfig" }
   /** Creates nodes. `every`: one per this many milliseconds, while the next steps run. */
@@ -101,7 +108,13 @@ export const procedureSchema: Schema<Procedure> = exactly({
       }),
       exactly({ op: v.literal("awaitReason"), ...COMMON, keeps: v.exactOptional(v.literal("all")) }),
       exactly({ op: v.literal("configure"), ...COMMON, members: hosts, observers: v.exactOptional(hosts) }),
-      exactly({ op: v.literal("restore"), ...COMMON, part: oneOf(BACKUP_PARTS), from: v.exactOptional(text) }),
+      exactly({
+        op: v.literal("restore"),
+        ...COMMON,
+        part: oneOf([...BACKUP_PARTS, ...VOLUME_PARTS]),
+        from: v.exactOptional(text),
+      }),
+      exactly({ op: v.literal("stepWall"), ...COMMON, by: whole }),
       exactly({ op: v.literal("write"), ...COMMON, count: atMost(count, 1000), every: time }),
       exactly({
         op: v.literal("awaitLeader"),
@@ -165,6 +178,8 @@ const PARTS: Readonly<Record<BackupPart, string>> = {
   snapshot: "snapshot",
   history: "snapshots and logs",
   directory: "whole directory",
+  apache: "snapshots, logs and epochs",
+  logs: "logs",
 };
 
 /** A clause whose subject is the operator. Undefined if the step only waits, or depends on what the servers say. */
@@ -194,7 +209,9 @@ export function formatStep(step: ProcedureStep): string | undefined {
     case "configure":
       return `gives ${servers} a zoo.cfg with the members {${step.members.join(", ")}}${step.observers ? ` and the observers {${step.observers.join(", ")}}` : ""}`;
     case "restore":
-      return `replaces the data of ${servers} with the ${PARTS[step.part]} from ${step.from ? `${step.from}'s` : "its own"} backup`;
+      return `replaces the ${step.part === "logs" ? "logs" : "data"} of ${servers} with the ${PARTS[step.part]} from ${step.from ? `${step.from}'s` : "its own"} backup`;
+    case "stepWall":
+      return `sets the wall clock of ${servers} ${step.by < 0 ? "back" : "forward"} by ${Math.abs(step.by)} ms`;
     case "reconfig":
       return `reconfigures to the voters {${step.servers.join(", ")}}`;
     case "write":

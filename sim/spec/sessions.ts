@@ -6,8 +6,10 @@ import type { Zxid } from "./state.ts";
 export interface Session {
   /** Undefined until a server has sent it. */
   password: string | undefined;
-  /** The password that it had before, and when it was first sent another, in milliseconds. */
-  earlier?: { readonly password: string; readonly until: number };
+  /** How often the key had been lost before the epoch in which a server last sent the password. */
+  keyLosses?: number;
+  /** The password that it had before, its `keyLosses`, and when it was first sent another, in milliseconds. */
+  earlier?: { readonly password: string; readonly keyLosses: number; readonly until: number };
   /** The epoch in which its createSession was committed. Infinity for a local session. */
   openedIn: number;
   /** The epoch in which its closeSession was committed. */
@@ -47,8 +49,12 @@ export interface Passwords {
   readonly derived: string;
   /** A server has asked for public passwords, or cannot check secret ones. */
   readonly hasObstacle: boolean;
-  /** A fault may have replaced the key, or kept it from the disk. */
-  readonly isKeyLost: boolean;
+  /** How often a fault may have replaced the key, or kept it from the disk: so far, and before this server's epoch. */
+  readonly keyLosses: { readonly now: number; readonly beforeEpoch: number };
+  /** A key was lost together with the file `secretPasswords`, which shows that there was one. */
+  readonly isMarkLost: boolean;
+  /** The servers have had the time to end any change between public and secret passwords. */
+  readonly isSettled: boolean;
   /** In milliseconds. */
   readonly now: number;
 }
@@ -59,6 +65,14 @@ interface Handshake {
   readonly passwords: Passwords;
 }
 
+/**
+ * How long a change of passwords may last under one healthy leader. It waits one timeout for a session to reconnect or
+ * expire, and another for a lost connect response. The rest is for the leader to notice each, and to tell its learners.
+ */
+export function settlingTimeOf(maxSessionTimeout: number, tickTime: number): number {
+  return 3 * maxSessionTimeout + 5 * tickTime;
+}
+
 function wasIssued(password: string, session: Readonly<Session> | undefined): boolean {
   return password === session?.password || password === session?.earlier?.password;
 }
@@ -67,6 +81,11 @@ function wasIssued(password: string, session: Readonly<Session> | undefined): bo
 function isCurrent(password: string, session: Readonly<Session>, now: number): boolean {
   const { earlier, timeout = 0 } = session;
   return password === session.password || (password === earlier?.password && now < earlier.until + timeout);
+}
+
+/** For a password that the session has been issued. */
+function isOfLostKey(password: string, session: Readonly<Session>, { keyLosses }: Passwords): boolean {
+  return ((password === session.password ? session : session.earlier)?.keyLosses ?? 0) < keyLosses.now;
 }
 
 export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "timeout">, Sessions> = {
@@ -86,11 +105,14 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
           hello.password === password || hello.password === passwords.derived || wasIssued(hello.password, hello.before) ||
           hello.before?.password === undefined))),
     needs("E4", "the password does not follow from the id, unless a server needs that",
-      ({ password, passwords }) => password !== passwords.derived || passwords.hasObstacle || passwords.isKeyLost),
+      ({ password, passwords }) => password !== passwords.derived || passwords.hasObstacle || passwords.isMarkLost),
     needs("E4", "a derived password resumes only a session that has had it",
-      ({ hello, password, passwords: { derived, isKeyLost } }) =>
-        hello.session === 0n || hello.password !== derived || password === derived || isKeyLost ||
+      ({ hello, password, passwords: { derived, isMarkLost } }) =>
+        hello.session === 0n || hello.password !== derived || password === derived || isMarkLost ||
         hello.before?.password === undefined || wasIssued(derived, hello.before)),
+    needs("E4", "a derived password resumes no session once the change to secret ones has settled",
+      ({ hello, password, passwords: { derived, isSettled } }) =>
+        hello.session === 0n || hello.password !== derived || password === derived || !isSettled),
     expects("Z1", "a new session has an id of its own",
       ({ hello, session }, sessions) => hello.session !== 0n || sessions.get(session)?.password === undefined),
     expects("Z1", "the timeout is the requested one, within the server's limits",
@@ -100,8 +122,9 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
   effect({ session, password, passwords }, sessions) {
     const before = sessions.get(session);
     const old = before?.password ?? password;
-    const earlier = old !== password && { earlier: { password: old, until: passwords.now } };
-    sessions.set(session, { openedIn: Infinity, status: "open", ...before, password, ...earlier });
+    const earlier = old !== password && { earlier: { password: old, keyLosses: before?.keyLosses ?? 0, until: passwords.now } };
+    const keyLosses = passwords.keyLosses.beforeEpoch;
+    sessions.set(session, { openedIn: Infinity, status: "open", ...before, password, keyLosses, ...earlier });
   },
 };
 
@@ -110,8 +133,8 @@ export const refuse: Action<Handshake, Sessions> = {
   name: "RefuseSession",
   guards: [
     needs("E2", "the session has ended or is local, or the password is wrong or its key is lost",
-      ({ hello: { session, password, before }, passwords: { now, isKeyLost } }, sessions) =>
-        before === undefined || !isCurrent(password, before, now) || isKeyLost ||
+      ({ hello: { session, password, before }, passwords }, sessions) =>
+        before === undefined || !isCurrent(password, before, passwords.now) || isOfLostKey(password, before, passwords) ||
         before.openedIn === Infinity || sessions.get(session)?.status !== "open"),
   ],
 };

@@ -69,6 +69,8 @@ export class SimClient implements ScenarioClient {
   #ready = false;
   #session: SessionId = SESSION_NONE;
   #password: Uint8Array = NO_PASSWORD;
+  /** The session's password before that one. */
+  #oldPassword: Uint8Array | undefined;
   #timeout: Millis = 0;
   /** The newest zxid in a reply, and in a watch event. */
   #lastZxid = 0;
@@ -80,8 +82,10 @@ export class SimClient implements ScenarioClient {
   /** The users when those were sent. */
   #restoringUsers: readonly string[] = [];
   #connectRequest: ConnectRequest | undefined;
-  /** The next attempt to resume the session sends a wrong password. */
-  #hasWrongPassword = false;
+  /** The password that the next attempt to resume the session sends. */
+  #sends: "present" | "wrong" | "old" = "present";
+  /** The session's old password was refused. That is news only if the session turns out to be alive. */
+  #wasOldRefused = false;
   /** How often it has forgotten the zxids that it saw. */
   #forgotten = 0;
   /** The unanswered keep-alives on this connection, oldest first. */
@@ -152,12 +156,11 @@ export class SimClient implements ScenarioClient {
   onConnected(cx: Context): void {
     const { resumed, now } = this.#options.history;
     if (!resumed.has(this.#session)) resumed.set(this.#session, now);
-    if (this.#session === SESSION_NONE) this.#hasWrongPassword = false;
-    else if (!this.#hasWrongPassword) this.#noteSent("resume");
+    if (this.#session === SESSION_NONE) this.#sends = "present";
+    else if (this.#sends !== "wrong") this.#noteSent("resume");
     const { sessionTimeout, readOnly, dialect = {} } = this.#options;
-    const password = this.#hasWrongPassword
-      ? this.#password.map((byte, i) => (i === 15 ? byte ^ 1 : byte))
-      : this.#password;
+    const wrong = this.#password.map((byte, i) => (i === 15 ? byte ^ 1 : byte));
+    const password = { present: this.#password, wrong, old: this.#oldPassword! }[this.#sends];
     const lastZxid = Math.max(this.#lastZxid, this.#eventZxid);
     this.#connectRequest = connectRequestOf(
       { session: this.#session, password, lastZxid, sessionTimeout, readOnly },
@@ -252,7 +255,8 @@ export class SimClient implements ScenarioClient {
       case "reconnect":
         this.#nextServer = this.#options.servers.has(act.to ?? "") ? act.to : undefined;
         this.#disconnect(cx);
-        this.#hasWrongPassword = act.wrongPassword === true;
+        if (act.wrongPassword === true) this.#sends = "wrong";
+        else if (act.oldPassword === true && this.#oldPassword !== undefined) this.#sends = "old";
         return;
       case "abandon":
         this.#forgetSession();
@@ -352,7 +356,11 @@ export class SimClient implements ScenarioClient {
     const response = readConnectResponse(r);
     const { timeOut, sessionId, passwd, readOnly } = response;
     const { history, name, timeouts = [timeOut, timeOut] } = this.#options;
-    if (this.#hasWrongPassword) {
+    if (this.#sends === "old" && timeOut <= 0) {
+      this.#wasOldRefused = true;
+      return this.#disconnect(cx);
+    }
+    if (this.#sends === "wrong") {
       if (timeOut > 0) this.#report("P1", "resumed its session with a wrong password");
       history.modes.add("wrong password");
       return this.#disconnect(cx);
@@ -381,6 +389,8 @@ export class SimClient implements ScenarioClient {
     }
     this.#noteAnswered("resume");
     this.#session = sessionId;
+    if (this.#wasOldRefused) history.modes.add("old password refused");
+    if (resumed && String(passwd) !== String(this.#password)) this.#oldPassword = this.#password;
     this.#password = passwd === null ? NO_PASSWORD : passwd.slice();
     this.#timeout = timeOut;
     this.#ready = true;
@@ -456,7 +466,7 @@ export class SimClient implements ScenarioClient {
     this.#sent = [];
     this.#keepAlives = [];
     this.#restoringWatches = [];
-    this.#hasWrongPassword = false;
+    this.#sends = "present";
     this.#readOnlyCheck = undefined;
     this.#frames.clear();
     this.#wakeAt = cx.now + this.#nextReconnectDelay();
@@ -473,6 +483,8 @@ export class SimClient implements ScenarioClient {
   #forgetSession(): void {
     this.#session = SESSION_NONE;
     this.#password = NO_PASSWORD;
+    this.#oldPassword = undefined;
+    this.#wasOldRefused = false;
     this.#xid = 0;
     this.#watches = new ClientWatches();
     if (this.#options.dialect?.forgetsZxid !== true || this.#lastZxid === 0) return;

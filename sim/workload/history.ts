@@ -145,6 +145,7 @@ export const CLIENT_MODES = [
   "handshake without readOnly",
   "handshake without a password",
   "wrong password",
+  "old password refused",
   "resume with another timeout",
   "timeout below the minimum",
   "timeout above the maximum",

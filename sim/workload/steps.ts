@@ -121,9 +121,10 @@ export type Act =
   | Request
   /**
    * Closes its connection without waiting for replies, and resumes the session on another (at `to`, if given).
-   * With `wrongPassword`, its first attempt must be refused.
+   * With `wrongPassword`, its first attempt must be refused. With `oldPassword`, its first attempt has the password that
+   * the session had before its present one, if any.
    */
-  | { readonly op: "reconnect"; readonly to?: string; readonly wrongPassword?: boolean }
+  | { readonly op: "reconnect"; readonly to?: string; readonly wrongPassword?: boolean; readonly oldPassword?: boolean }
   /** Drops its session as a crashed process would, and opens a new one. The old session must expire. */
   | { readonly op: "abandon" }
   | MisbehaveStep
@@ -248,7 +249,7 @@ const STEPS = {
   whoAmI: {},
   addAuth: { user: text },
   closeSession: {},
-  reconnect: { to: v.exactOptional(text), wrongPassword: v.exactOptional(flag) },
+  reconnect: { to: v.exactOptional(text), wrongPassword: v.exactOptional(flag), oldPassword: v.exactOptional(flag) },
   abandon: {},
   misbehave: { how: oneOf(MISBEHAVIOUR_NAMES), variant: v.exactOptional(natural), own: v.exactOptional(flag) },
   backup: {},
@@ -353,8 +354,10 @@ export function formatAct(act: Act | MultiStep, values: readonly (string | undef
       return `authenticates as ${act.user}`;
     case "closeSession":
       return "closes its session";
-    case "reconnect":
-      return `leaves its server${act.to === undefined ? "" : ` for ${act.to}`}${act.wrongPassword === true ? ", and first sends a wrong password" : ""}`;
+    case "reconnect": {
+      const first = act.wrongPassword === true ? "a wrong" : act.oldPassword === true ? "its old" : undefined;
+      return `leaves its server${act.to === undefined ? "" : ` for ${act.to}`}${first ? `, and first sends ${first} password` : ""}`;
+    }
     case "abandon":
       return "abandons its session and opens a new one";
     case "misbehave":

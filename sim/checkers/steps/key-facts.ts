@@ -1,7 +1,7 @@
 /** What has happened to the servers' settings and files `sessionKey`, and so what the guards about passwords may allow. */
 import type { DiskOutcome } from "../../../core/actor.ts";
 import { DATA_ROOT } from "../../../core/storage/disk/listing.ts";
-import { KEY_FILE } from "../../../core/storage/member/key-file.ts";
+import { KEY_FILE, SECRET_MARK } from "../../../core/storage/member/key-file.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 
@@ -12,8 +12,11 @@ interface Host {
   durable?: string | undefined;
   /** Since its last start. */
   hasFailedWrite?: boolean;
-  /** Its start has not found the state that it last had, and no leader has synchronized it since. */
+  /** Its start has not found the state that it last had, or the key may have been replaced. It has joined no epoch since. */
   lacksState?: boolean;
+  /** Its last start has found the file `secretPasswords`. */
+  hasMark?: boolean;
+  leads?: boolean;
   hasSetting?: boolean;
   /** Set once it has been an obstacle: the last epoch in which it has served without being one. */
   clearedIn?: number;
@@ -25,9 +28,18 @@ interface Host {
 export class KeyFacts {
   /** A peer that takes no key has connected. */
   hasForeignPeer = false;
-  /** A server has led without its state, and a quorum may have lacked that too. */
-  isKeyLost = false;
+  /** How often a server has led without its state while a quorum may have lacked that too. */
+  losses = 0;
+  /** Such a server has also lacked `secretPasswords`, so it could not tell the loss from an upgrade. */
+  isMarkLost = false;
   readonly #hosts = new DefaultMap<string, Host>(() => ({}));
+  /** The losses before each epoch was established. */
+  readonly #lossesBefore = new Map<number, number>();
+
+  /** A server keeps the key of its `epoch`, even if a later leader has replaced it. */
+  lossesBefore(epoch: number): number {
+    return this.#lossesBefore.get(epoch) ?? 0;
+  }
 
   /**
    * Whether public passwords may be in use. A leader passes its `epoch`, because it steps down as soon as every earlier
@@ -48,22 +60,36 @@ export class KeyFacts {
 
   onServing(name: string, epoch: number): void {
     const host = this.#hosts.of(name);
+    if (host.leads === true) this.#lossesBefore.set(epoch, this.losses);
+    host.lacksState = false;
     if (host.hasAnotherId === true) return;
     if (host.clearedIn !== undefined && !host.hasSetting && !host.hasFailedWrite) host.clearedIn = epoch;
   }
 
-  onSynced(name: string): void {
-    this.#hosts.of(name).lacksState = false;
+  /** A learner stores its leader's state before the epoch. */
+  onAdopted(name: string): void {
+    const host = this.#hosts.of(name);
+    if (host.leads !== true) host.lacksState = false;
+  }
+
+  onNotLeading(name: string): void {
+    this.#hosts.of(name).leads = false;
   }
 
   /** Also for a standalone server. `isAlone`: its quorum needs no other server. */
   onLeading(name: string, isAlone: boolean): void {
-    if (!this.#hosts.of(name).lacksState) return;
+    const leader = this.#hosts.of(name);
+    leader.leads = true;
+    if (!leader.lacksState) return;
     const others = [...this.#hosts].flatMap(([other, host]) => (other === name ? [] : [host]));
-    this.isKeyLost ||= isAlone || others.some((host) => host.lacksState || host.durable === undefined);
+    if (!isAlone && !others.some((host) => host.lacksState || host.durable === undefined)) return;
+    this.losses++;
+    this.isMarkLost ||= leader.hasMark !== true;
+    for (const host of others) host.lacksState = true;
   }
 
   onDiskOp(name: string, { verb, name: file, bytes, length }: DiskRequest, outcome: DiskOutcome): void {
+    if (file === SECRET_MARK && verb === "readAt" && length > 0) this.#hosts.of(name).hasMark = outcome.kind === "read";
     const isDirectorySync = verb === "syncDirectory" && file === DATA_ROOT;
     if (!isDirectorySync && !file.startsWith(KEY_FILE)) return;
     const host = this.#hosts.of(name);
@@ -81,7 +107,7 @@ export class KeyFacts {
     else if (verb === "rename") host.renamed = host.appended;
     else if (verb === "append") {
       host.appended = String(bytes);
-      this.onLeading(name, false);
+      if (host.leads === true) this.onLeading(name, false);
     }
   }
 }

@@ -23,7 +23,7 @@ import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { isCounterFull } from "../../model/counter-model.ts";
 import { epochOf } from "../../spec/histories.ts";
 import type { Answering, Hello, Passwords, Rewatch, Session, Sessions, WatchEvent } from "../../spec/sessions.ts";
-import { grant, refuse, rewatch } from "../../spec/sessions.ts";
+import { grant, refuse, rewatch, settlingTimeOf } from "../../spec/sessions.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
 import type { TappedEnd } from "../../wire/tap.ts";
 import { restoreNotedBy } from "../../workload/admin.ts";
@@ -49,6 +49,8 @@ const UNPROVEN_EXPIRY = "the refusal of a session whose end its server could not
 
 export interface SessionSetup {
   readonly now: () => Micros;
+  /** When the last fault has ended, or will end. */
+  readonly faultsEndAt: () => Micros;
   /** A standalone server has no role, and counts as the leader of epoch 1. */
   readonly isStandalone: (host: string) => boolean;
   /** A member needs no other one for a quorum: it is the only voter, or has most of the weight. */
@@ -85,6 +87,8 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   readonly #refusals = new DefaultMap<string, { readonly after: number; readonly take: () => void }[]>(() => []);
   /** Standalone servers whose disk has been full. Sessions then expire without a txn. */
   readonly #cannotLog = new Set<string>();
+  /** When a server last started or changed its role. A new leader begins a change of passwords anew. */
+  #rolesChangedAt: Micros = 0;
 
   constructor(setup: SessionSetup, report: ReportStep) {
     super(new Map(), report);
@@ -93,7 +97,9 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
 
   onRole(host: string, role: RoleName, epoch: number): void {
     const isReadOnly = role === "readonly";
+    this.#rolesChangedAt = this.#setup.now();
     if (role === "leading") this.keys.onLeading(host, this.#setup.isQuorumAlone?.(host) === true);
+    else this.keys.onNotLeading(host);
     if (epoch > 0 && !isReadOnly) this.keys.onServing(host, epoch);
     if (epoch === 0 && !isReadOnly) return this.onExit(host);
     this.#serving.set(host, { epoch: isReadOnly ? 0 : epoch, isReadOnly, leads: role === "leading", until: Infinity });
@@ -101,14 +107,15 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
 
   onRecovered(host: string): void {
     const server = this.#setup.serverOf(host);
+    this.#rolesChangedAt = this.#setup.now();
     this.keys.onStarted(host, server?.config.secretSessionPasswords === false, server?.id);
     if (!this.#setup.isStandalone(host)) return;
     this.keys.onLeading(host, true);
     this.keys.onServing(host, 1);
   }
 
-  onSynced(host: string): void {
-    this.keys.onSynced(host);
+  onAdopted(host: string): void {
+    this.keys.onAdopted(host);
   }
 
   onLogged(host: string, zxid: number): void {
@@ -280,7 +287,9 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     const passwords: Passwords = {
       derived: String(publicPassword((sessionId || hello.session) as SessionId)),
       hasObstacle: this.keys.hasObstacle(leads && !found.config.reconfigEnabled ? epoch : undefined),
-      isKeyLost: this.keys.isKeyLost,
+      keyLosses: { now: this.keys.losses, beforeEpoch: this.keys.lossesBefore(epoch) },
+      isMarkLost: this.keys.isMarkLost,
+      isSettled: this.#isSettled(found.config),
       now: this.#setup.now() / MICROS_PER_MILLI,
     };
     if (timeOut <= 0) {
@@ -311,6 +320,11 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       finding`grants ${{ host: client }} session ${{ session: sessionId }} for ${timeOut} ms`,
       finding`the client has seen ${{ zxid: hello.lastZxidSeen }} and asks for ${hello.timeout} ms; the server has ${{ zxid: server.lastZxid }}`,
     ]);
+  }
+
+  #isSettled({ maxSessionTimeout, tickTime }: ServerConfig): boolean {
+    const before = this.#setup.now() - settlingTimeOf(maxSessionTimeout, tickTime) * MICROS_PER_MILLI;
+    return this.#rolesChangedAt < before && this.#setup.faultsEndAt() < before;
   }
 
   #onRewatched(

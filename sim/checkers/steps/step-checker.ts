@@ -31,7 +31,7 @@ export class StepChecker {
   hasTwin = false;
 
   constructor(setup: ZabSetup, report: ReportStep) {
-    const { now } = setup;
+    const { now, faultsEndAt } = setup;
     this.zab = new ZabSteps(setup, report);
     setup.disks.onAppended = (host, zxid, txn) => this.zab.onTxn(host, zxid, txn);
     this.servers = new ServerSteps(this.zab);
@@ -42,7 +42,10 @@ export class StepChecker {
     const hasClosed = (host: string, session: bigint): boolean =>
       this.zab.hasClosed(host, session, setup.disks.payloads);
     const isQuorumAlone = (host: string): boolean => this.zab.isQuorumAlone(host);
-    this.sessions = new SessionSteps({ now, isStandalone: () => false, isQuorumAlone, serverOf, hasClosed }, report);
+    this.sessions = new SessionSteps(
+      { now, faultsEndAt, isStandalone: () => false, isQuorumAlone, serverOf, hasClosed },
+      report,
+    );
     const twins: Observer = { onFault: ({ kind }) => void (this.hasTwin ||= kind === "twin") };
     this.listeners = [this.servers, this.sessions, twins];
   }
@@ -80,8 +83,12 @@ export class StepChecker {
   }
 }
 
-export function clocksOf(world: () => Simulator): Pick<ZabSetup, "now" | "wallOf"> {
-  return { now: () => world().now, wallOf: (host) => world().host(host).clock.wall(world().now) };
+export function clocksOf(world: () => Simulator): Pick<ZabSetup, "now" | "faultsEndAt" | "wallOf"> {
+  return {
+    now: () => world().now,
+    faultsEndAt: () => world().faultLog.endsAt,
+    wallOf: (host) => world().host(host).clock.wall(world().now),
+  };
 }
 
 /** Gives the bytes of each connection to its decoder. */

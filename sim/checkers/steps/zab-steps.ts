@@ -35,6 +35,7 @@ export interface ZabSetup {
   readonly firstCounter: number;
   readonly disks: DiskTruth;
   readonly now: () => Micros;
+  readonly faultsEndAt: () => Micros;
   readonly wallOf: (host: string) => number;
   /** The running server. Only its tree's zxid, its settings and its configurations are read. */
   readonly peerOf: (host: string) => Peer | undefined;

@@ -82,7 +82,7 @@ export class Branches {
     this.#servers = new ServerSteps(zab);
     this.#sessions = new SessionSteps(
       {
-        now: () => world.now,
+        ...clocksOf(() => world),
         isStandalone: this.#isStandalone,
         isQuorumAlone: (host) => zab.isQuorumAlone(host),
         serverOf: (host) => treeAndConfigOf(processes.get(host)),

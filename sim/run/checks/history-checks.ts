@@ -128,7 +128,7 @@ function memberSteps({ scenario, ensemble, world, processes, checkers, verdict }
 function sessionSteps({ world, checkers: { log }, verdict }: CheckedRun): Check {
   const checker = new SessionSteps(
     {
-      now: () => world.now,
+      ...clocksOf(() => world),
       isStandalone: () => true,
       serverOf: (host) => treeAndConfigOf(world.host(host).actor as StandaloneServer | undefined),
       hasClosed: (_host, session) =>

@@ -68,12 +68,9 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
     case "initialize":
       return deployment.ensemble.initialize(servers);
     case "restore":
-      if (step.part !== "directory") for (const server of servers) run.seeded.add(server);
-      for (const server of servers)
-        replace(run, server, run.reader.partOf(backups.get(step.from ?? server)!, step.part));
-      run.checkers.deadSessions.onRestored();
-      if (step.part === "directory") for (const server of servers) run.checkers.fallbacks.onRestoredWithoutKey(server);
-      return servers.forEach((server) => run.checkers.branches.replaced(server, step.from ?? server));
+      return restore(run, step, backups);
+    case "stepWall":
+      return servers.forEach((server) => world.host(server).clock.stepWall(step.by));
     case "write":
       return write(run, servers, step.count, step.every);
     case "reconfig":
@@ -111,6 +108,20 @@ function stop(run: ProcedureRun, servers: readonly string[], isGraceful: boolean
   if (isGraceful && !run.waitFor(haveStopped)) run.report("L1", finding`a server does not stop when asked to`);
   // This also cancels the restart after a fault.
   for (const host of hosts) host.crash(undefined, run.world.fork("kill"));
+}
+
+function restore(
+  run: ProcedureRun,
+  { servers, part, from }: ProcedureStep & { readonly op: "restore" },
+  backups: ReadonlyMap<string, Files>,
+): void {
+  const filesFor = (server: string): Files => run.reader.partOf(backups.get(from ?? server)!, part);
+  if (part === "logs") return servers.forEach((server) => exchange(run, server, "logs", filesFor(server)));
+  if (part !== "directory") for (const server of servers) run.seeded.add(server);
+  for (const server of servers) replace(run, server, filesFor(server));
+  run.checkers.deadSessions.onRestored();
+  if (part === "directory") for (const server of servers) run.checkers.fallbacks.onRestoredWithoutKey(server);
+  for (const server of servers) run.checkers.branches.replaced(server, from ?? server);
 }
 
 function replace(run: ProcedureRun, server: string, files: Files): void {

@@ -27,6 +27,7 @@ const PATH_ONLY = { getACL, getAllChildrenNumber, getEphemerals, sync };
 /** Undefined if the library can take the step. */
 export function whyNotInLibrary(act: Act): string | undefined {
   if (act.op === "reconnect" && act.wrongPassword === true) return "the client library sends no wrong password";
+  if (act.op === "reconnect" && act.oldPassword === true) return "the client library sends no old password";
   if (act.op === "misbehave" && act.own === true) return "the client library sends no bad packet in its own session";
   if (!isRequest(act) || act.op === "addAuth" || act.op === "closeSession") return undefined;
   if (act.op === "checkWatches") return "the client library has no checkWatches";

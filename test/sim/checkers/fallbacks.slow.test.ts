@@ -1,7 +1,7 @@
 /** A server marks each fallback with the log field `invalid`, and the checkers read no message. */
 import { expect, test } from "vitest";
 import { Fallbacks } from "../../../sim/checkers/fallbacks.ts";
-import { drawConformance } from "../../../sim/explore/draw-conformance.ts";
+import { drawProbe } from "../../../sim/explore/draw-probe.ts";
 import { EventScript } from "../../support/event-script.ts";
 import { logRefusal } from "../../../core/base/invalid.ts";
 import { HostFacts, observersOf } from "../../../sim/world/host/observer.ts";
@@ -32,7 +32,7 @@ test.each([
 ] as const)("the bad input of the probe %s is logged as an invalid %s", (probe, expected) => {
   const found = new Set<unknown>();
   for (let seed = 1; seed <= 20 && !found.has(expected); seed++) {
-    const { violation, log } = runWithLog(drawConformance(seed, probe, {}, false)!);
+    const { violation, log } = runWithLog(drawProbe(seed, probe, {}, false)!);
     expect(violation).toBeUndefined();
     for (const { fields } of log) found.add(fields?.["invalid"]);
   }

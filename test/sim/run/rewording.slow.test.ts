@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { SCENARIOS } from "../../../scenarios/catalogue.ts";
 import { Finding } from "../../../sim/base/finding.ts";
 import { EXCEPTIONS } from "../../../sim/checkers/waivers/exceptions.ts";
-import { drawConformance } from "../../../sim/explore/draw-conformance.ts";
+import { drawProbe } from "../../../sim/explore/draw-probe.ts";
 import { drawScenario, readScenario, timelineOf } from "../../../sim/index.ts";
 import { HostFacts } from "../../../sim/world/host/observer.ts";
 import { recordScenario } from "../../../viewer/record/scenario.ts";
@@ -50,7 +50,7 @@ const NONE = new Set();
 test.each([
   ...exceptional.map((one) => [`the exception ${one.name}`, one, NONE]),
   ...exceptional.map((one) => [`the strict run of ${one.name}`, { ...one, strict: true }, NONE]),
-  ["the probe of damaged files", drawConformance(1, "damage", { servers: 3 }, false), NONE],
+  ["the probe of damaged files", drawProbe(1, "damage", { servers: 3 }, false), NONE],
   ...sample(planted, 6).map(({ scenario, mutant }) => [`${scenario.name} with ${mutant}`, scenario, new Set([mutant])]),
   ...Array.from({ length: sized(1, 100) }, (_, i) => [`seed ${i + 1}`, drawScenario(i + 1), NONE]),
 ])("rewording changes nothing in %s", (_name, scenario, mutants) => {

@@ -39,10 +39,23 @@ function brokenGuarantee(txns: readonly Txn[], seen: number, had: number, droppe
     before,
   };
   const server = { lastZxid: had, epoch: 1, isReadOnly: false, timeouts: [1, 9] } as const;
-  const passwords = { derived: "public", hasObstacle: false, isKeyLost: false, now: 0 };
+  const passwords = {
+    derived: "public",
+    hasObstacle: false,
+    keyLosses: { now: 0, beforeEpoch: 0 },
+    isMarkLost: false,
+    isSettled: false,
+    now: 0,
+  };
   const grants = (sent: string, password: string): boolean =>
     isEnabled(grant, { ...hello, hello: { ...hello, password: sent }, server, passwords, password });
   if (grants("public", "secret") || grants("secret", "public")) return "a session's id does not give its password";
+  const changed = { ...before, earlier: { password: "public", keyLosses: 0, until: 0 } };
+  const late = {
+    hello: { ...hello, password: "public", before: changed },
+    passwords: { ...passwords, isSettled: true },
+  };
+  if (isEnabled(grant, { ...hello, ...late, server })) return "a session's id does not give its password for ever";
   if (isEnabled(refuse, { hello, server, passwords }) && before.status === "open")
     return "a live session is not reported as expired";
   if (!grants("secret", "secret")) return undefined;

@@ -1,26 +1,27 @@
-/** Generates the scenario of a conformance probe: a scripted protocol test. */
-import type { ConformanceName } from "../scenario/probe-names.ts";
+/** Generates the scenario of one probe: a scripted test of healthy servers. */
+import type { ProbeName } from "../scenario/probe-names.ts";
+import { isConformance } from "../scenario/probe-names.ts";
 import { conformanceFits } from "../probes/conformance/table.ts";
 import { allowsProbes, scenario } from "../scenario/scenario.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 
-const SETTINGS: Partial<Record<ConformanceName, Scenario["config"]>> = {
+const SETTINGS: Partial<Record<ProbeName, Scenario["config"]>> = {
   reconfig: { reconfigEnabled: true, skipAcl: true },
   addresses: { reconfigEnabled: true },
   bounds: { digestEnabled: false },
 };
 
 /** Undefined if the options rule the probe out. */
-export function drawConformance(
+export function drawProbe(
   seed: number,
-  name: ConformanceName,
+  name: ProbeName,
   options: DrawOptions,
   standalone: boolean,
 ): Scenario | undefined {
   const probed = scenario({
     name: `${standalone ? "standalone-" : ""}seed-${seed}`,
-    about: `The conformance probe "${name}".`,
+    about: `The ${isConformance(name) ? "conformance" : "client"} probe "${name}".`,
     seed,
     config: { ...SETTINGS[name], ...options.config },
     ...(standalone
@@ -34,5 +35,5 @@ export function drawConformance(
     calmAt: 200,
     probes: [name],
   });
-  return allowsProbes(probed) && conformanceFits(name, probed) ? probed : undefined;
+  return allowsProbes(probed) && (!isConformance(name) || conformanceFits(name, probed)) ? probed : undefined;
 }
