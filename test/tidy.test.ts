@@ -374,3 +374,18 @@ function rowOf(folder: string): number {
   expect(row, `core/${folder} has a row in the table`).toBeGreaterThanOrEqual(0);
   return row;
 }
+
+test.each([
+  ["a jump of the epoch", /\bLOSS_EPOCH_JUMP\b/, ["storage/member/epochs.ts", "server/data-loss/acceptance.ts"]],
+  ["the start of an ensemble", /(identity|origin|ensemble)\.since\b/, ["storage/member/identity.ts"]],
+  [
+    "the line `continues own`",
+    /\bcontinuesOwn\b/,
+    ["lineage-file", "recovery-events", "recovery-state"].map((name) => `storage/member/${name}.ts`),
+  ],
+])("in core, only evidence.ts infers from %s", (_, sign, writers) => {
+  const users = SOURCES.filter((file) => file.startsWith("core/") && sign.test(withoutComments(read(file))));
+  expect(users.filter((file) => !file.endsWith("/evidence.ts")).sort()).toEqual(
+    writers.map((file) => `core/${file}`).sort(),
+  );
+});

@@ -7,7 +7,7 @@
 import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
-import { formatZxid, packZxid, ZXID_COUNTER_MAX } from "../base/zxid.ts";
+import { formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
@@ -21,7 +21,8 @@ import {
   truncateHistory,
 } from "../storage/rewrite/history-rewrite.ts";
 import type { SharedLineage } from "../storage/member/recovery-state.ts";
-import { hasTxnsBetween, lastTxnUpTo, relate } from "../storage/member/lineage.ts";
+import { isEpochGivenUp } from "../storage/member/evidence.ts";
+import { hasTxnsBetween, lastTxnUpTo } from "../storage/member/lineage.ts";
 import { FUZZY_END_UNKNOWN } from "../storage/log/log-replay.ts";
 import { isRemoval } from "../storage/lost-files/assessment.ts";
 import { reload } from "../storage/startup/recovery.ts";
@@ -125,8 +126,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     if (lineage.isGivenUp && host.epochs.current > epoch) yield* host.epochs.restart(io, zxid, epoch);
   }
   // An interrupted repair has turned the history into kept files, and the ensemble has accepted a loss since.
-  const { current } = host.epochs;
-  const followsLoss = current > 0 && relate([], theirs?.spans ?? [], packZxid(current, ZXID_COUNTER_MAX)) === "other";
+  const followsLoss = isEpochGivenUp(theirs?.spans ?? [], host.epochs.current);
   function* setKeptAside(io: DiskIo): DiskJob {
     const time = yield* timeForAside(io);
     yield* setAside(io, time);

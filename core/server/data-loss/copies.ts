@@ -2,7 +2,7 @@
 import type { Zxid } from "../../base/zxid.ts";
 import type { EnsembleReport, MissingLogs } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import { areDifferentEnsembles } from "../../storage/member/identity.ts";
+import { areDifferentEnsembles } from "../../storage/member/evidence.ts";
 import type { CopyName } from "../loss-request.ts";
 import { isEmptyCopy } from "../loss-request.ts";
 

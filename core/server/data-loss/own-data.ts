@@ -1,14 +1,15 @@
 /** Decodes a member's own files and tree into what the table needs to know, as peers.ts does for the other members. */
 import type { Zxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
-import { identityOf } from "../../storage/member/identity.ts";
+import type { CommitRecord } from "../../storage/member/commit-record.ts";
+import { hasJoined, reportedIdentity } from "../../storage/member/evidence.ts";
 import { hasData } from "../../tree/data-age.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { RoleHost } from "../../zab/role.ts";
 import type { Repair } from "../repair.ts";
 import type { OwnData } from "./own-state.ts";
 
-type Host = Pick<RoleHost, "epochs" | "lineage" | "view"> & { readonly repair: Repair };
+type Host = Pick<RoleHost, "epochs" | "lineage" | "view"> & { readonly repair: Repair; readonly commits: CommitRecord };
 
 /** A member's history as the storage numbers it: the epoch 0 is none, and the `lastZxid` -1 means that nothing is loaded. */
 interface StoredHistory {
@@ -38,31 +39,26 @@ export function isAdopted(currentEpoch: number, seededEpoch: number | undefined)
   return currentEpoch > 0 && currentEpoch !== seededEpoch;
 }
 
-/**
- * Damaged files count as data if a node or txn in them can be read, or if the server has joined an ensemble of a known
- * lineage. The files' names show that too, when currentEpoch is lost with them. A voter that has adopted an epoch and
- * does not list itself as joined has never served, so its ensemble never began.
- */
+/** Damaged files count as data if a node or txn in them can be read, or if the server has joined an ensemble. */
 export function readOwnData(
-  { epochs, lineage, repair, view }: Host,
+  { commits, epochs, lineage, repair, view }: Host,
   tree: DataTree,
   joined: readonly number[],
   bugs: Bugs,
 ): OwnData {
-  const { identity, spans, isGivenUp, seededEpoch, salvagedTo } = lineage;
+  const { identity, loss, spans, isGivenUp, seededEpoch, salvagedTo } = lineage;
   const { accepted: acceptedEpoch, current: currentEpoch } = epochs;
   const { surviving } = repair;
   const history = decodeHistory({ currentEpoch, seededEpoch, lastZxid: tree.lastProcessedZxid, surviving });
   const readableSince = history.isLoaded ? undefined : repair.remains?.since;
   const hasNeverServed = history.hasAdopted && view.isVoter(view.myId) && !joined.includes(view.myId);
-  const isKnown = identity !== undefined || spans.length > 0;
-  const hasJoined = (history.hasEpoch || repair.remains !== undefined) && isKnown && !hasNeverServed;
-  const isDamaged = !history.isLoaded && (hasJoined || readableSince !== undefined);
-  const { id, beganEmpty, since } = identity ?? identityOf(tree);
+  const signs = { hasHistory: history.hasEpoch || repair.remains !== undefined, hasNeverServed };
+  const isDamaged = !history.isLoaded && (hasJoined(lineage, signs) || readableSince !== undefined);
+  const { id, beganEmpty, since } = reportedIdentity(identity, tree, readableSince);
   const origin = {
     id,
     beganEmpty,
-    since: identity === undefined ? (readableSince ?? since) : since,
+    since,
     spanIds: spans.map((span) => span.id),
     hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed,
   };
@@ -75,6 +71,9 @@ export function readOwnData(
     acceptedEpoch,
     origin,
     spans,
+    identity,
+    loss,
+    served: commits.served,
     joined,
     isGivenUp,
     openChoice,

@@ -4,7 +4,7 @@ import { packZxid, ZXID_ZERO } from "../../base/zxid.ts";
 import type { MemberReport } from "../../protocol/election-messages.ts";
 import { ZXID_NONE } from "../../protocol/quorum-packets.ts";
 import type { Origin } from "../../storage/member/identity.ts";
-import { areDifferentEnsembles } from "../../storage/member/identity.ts";
+import { areDifferentEnsembles } from "../../storage/member/evidence.ts";
 import { lastTxnAt, spanOf } from "../../storage/member/lineage.ts";
 import type { Member } from "./own-state.ts";
 import { isHeld, isWriting } from "./own-state.ts";

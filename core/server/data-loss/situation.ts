@@ -2,10 +2,9 @@
  * Everything that a member decides from: its own state, and the latest election message of each other member (peers.ts).
  * A situation is immutable, and its getters are the facts that the rows of table.ts and waits.ts test.
  */
-import { packZxid } from "../../base/zxid.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Origin } from "../../storage/member/identity.ts";
-import { spanOf } from "../../storage/member/lineage.ts";
+import { lacksSpan } from "../../storage/member/evidence.ts";
 import type { Copy, IdentifiedCopy } from "./copies.ts";
 import { areForeign, canLead, holdsData, idsOf, isIdentified } from "./copies.ts";
 import { reportOf } from "./own-report.ts";
@@ -224,9 +223,7 @@ export class Situation implements WaitFacts {
     const { bugs, data } = this.member;
     const quorum = this.needsRepair || !this.isElecting ? undefined : this.#servingQuorum;
     if (quorum === undefined || bugs.otherHistoryMixed || bugs.otherHistoryDeleted) return undefined;
-    const own = spanOf(data.spans, packZxid(quorum.epoch, 0));
-    const hasDiverged = own === undefined ? data.currentEpoch > quorum.epoch : own.id !== quorum.spanId;
-    return hasDiverged ? quorum : undefined;
+    return lacksSpan(data.spans, data.currentEpoch, quorum.epoch, quorum.spanId) ? quorum : undefined;
   }
 
   get #servingQuorum(): ServingQuorum | undefined {

@@ -9,6 +9,7 @@ import { formatZxid } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import { formatJavaDate } from "../../session/dump.ts";
 import { formatCopy } from "../loss-request.ts";
+import { compareStarts } from "../../storage/member/evidence.ts";
 import type { Copy, IdentifiedCopy } from "./copies.ts";
 import { absentMembers, bestCopy, bestOf, canLead, idsOf, isIdentified, nameOfCopy } from "./copies.ts";
 import { copiesAwaitingLogs } from "./missing-logs.ts";
@@ -217,7 +218,7 @@ function describeEnsembles(facts: WaitFacts, directories: Directories): Advice {
   const [older, newer] = [sideOf(own), sideOf(contested)].sort(
     (a, b) =>
       Number(isWorthServing(b)) - Number(isWorthServing(a)) ||
-      a.ensemble.since - b.ensemble.since ||
+      compareStarts(a.ensemble, b.ensemble) ||
       Number(isFork(b)) - Number(isFork(a)),
   ) as [IdentifiedCopy, IdentifiedCopy];
   const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble.hasData);
@@ -262,7 +263,8 @@ function isWorthServing({ ensemble, zxid }: IdentifiedCopy): boolean {
 function describeCopy(copy: IdentifiedCopy, other: IdentifiedCopy): string {
   const { hasData, since } = copy.ensemble;
   // Most ensembles once began empty. To say so of a fork, or of its other side, would suggest that it has lost its data.
-  const beganEmpty = copy.ensemble.beganEmpty && !isFork(copy) && !(isFork(other) && since === other.ensemble.since);
+  const beganEmpty =
+    copy.ensemble.beganEmpty && !isFork(copy) && !(isFork(other) && compareStarts(copy.ensemble, other.ensemble) === 0);
   const data = isWorthServing(copy)
     ? `${copy.isIntact ? "data" : "damaged data, readable"} up to ${formatZxid(copy.zxid)}`
     : hasData

@@ -13,7 +13,7 @@ import type { ClientLink } from "../clients/connection.ts";
 import type { ClientPort, ServerMode } from "../clients/port.ts";
 import type { WordAnswer } from "../clients/words.ts";
 import { LATER } from "../clients/words.ts";
-import type { LossRecord } from "../../storage/member/loss-record.ts";
+import type { LossRecord } from "../../storage/member/recovery-state.ts";
 import type { Waiting } from "../data-loss/wait-messages.ts";
 import { answerWord, isWhitelisted } from "./four-letter-words.ts";
 import { ResourceWarnings } from "./resources.ts";

@@ -5,9 +5,10 @@
  */
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, ZXID_ZERO } from "../../base/zxid.ts";
-import { LOSS_EPOCH_JUMP } from "./epochs.ts";
+import type { HistoryAt } from "./evidence.ts";
+import { isEarlierStateOf, relate, wasLossAcceptedSince } from "./evidence.ts";
 import type { Span, Spans } from "./lineage.ts";
-import { lastTxnAt, relate, spanOf } from "./lineage.ts";
+import { lastTxnAt, spanOf } from "./lineage.ts";
 import type { OpenChoice, SharedLineage } from "./recovery-state.ts";
 
 /** A txn that a member has served. The id of its span tells it from another history's txn with the same zxid. */
@@ -39,10 +40,7 @@ function lastCommitted(spans: Spans, last: Zxid, served: Commit | undefined): Zx
 }
 
 /** An intact history with data. */
-export interface OwnCommits {
-  readonly lineage: SharedLineage;
-  /** The latest epoch that it has reached. */
-  readonly epoch: number;
+export interface OwnCommits extends HistoryAt {
   readonly last: Zxid;
   readonly served: Commit | undefined;
 }
@@ -52,8 +50,8 @@ export interface OwnCommits {
  * operator has accepted a loss since.
  */
 export function forkUnder(own: OwnCommits, epoch: number, theirs: SharedLineage): OpenChoice | undefined {
-  const { spans, loss, identity } = own.lineage;
-  if (epoch - own.epoch >= LOSS_EPOCH_JUMP / 2 || (theirs.loss?.zxid ?? -1) > (loss?.zxid ?? -1)) return undefined;
+  const { spans, identity } = own.lineage;
+  if (wasLossAcceptedSince(own, { lineage: theirs, epoch })) return undefined;
   const zxid = lastCommitted(spans, own.last, own.served);
   if (!["dropped", "other"].includes(relate(spans, theirs.spans, zxid))) return undefined;
   const spanIds = spans.map(({ id }) => id).filter((id) => !theirs.spans.some((span) => span.id === id));
@@ -61,12 +59,7 @@ export function forkUnder(own: OwnCommits, epoch: number, theirs: SharedLineage)
     const parting = partingBefore(spans, theirs.spans, zxid);
     return parting && { kind: "fork", id: parting.span.id, spanIds, sharedUpTo: parting.sharedUpTo };
   }
-  // A seeding draws another identity. An online restore keeps it, and begins the lineage after every commit. So a lineage
-  // that begins earlier is from before this member's restore, or from before its oldest span.
-  const [first] = theirs.spans;
-  const isFromBefore =
-    identity !== undefined && identity.id === theirs.identity?.id && first !== undefined && first.from <= zxid;
-  return isFromBefore ? { kind: "fork", id: first.id, spanIds } : undefined;
+  return isEarlierStateOf(identity, theirs, zxid) ? { kind: "fork", id: theirs.spans[0]!.id, spanIds } : undefined;
 }
 
 /** Where two histories have parted. */

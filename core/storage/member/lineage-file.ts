@@ -12,17 +12,17 @@ import type { DataTree } from "../../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { attempt, explain, StorageError } from "../disk/disk-runner.ts";
 import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
+import type { EmptyIn, FilesBeside } from "./evidence.ts";
+import { beginsNewEnsemble, isLineageLeftOver, restoredIdentity } from "./evidence.ts";
 import { marksIn } from "./history-marks.ts";
 import type { Identity } from "./identity.ts";
-import { formatIdentity, parseIdentity, restoredIdentity } from "./identity.ts";
+import { formatIdentity, parseIdentity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
 import { formatSpans, parseSpans } from "./lineage.ts";
 import { entriesOf } from "../disk/listing.ts";
-import type { LossRecord } from "./loss-record.ts";
 import { formatLoss, parseLoss } from "./loss-record.ts";
-import type { EmptyIn } from "./recovery-events.ts";
-import { hasOwnSpans, RecoveryCell } from "./recovery-events.ts";
-import type { OpenChoice, SharedLineage, StoredState } from "./recovery-state.ts";
+import { RecoveryCell } from "./recovery-events.ts";
+import type { LossRecord, OpenChoice, SharedLineage, StoredState } from "./recovery-state.ts";
 import { NOTHING_STORED } from "./recovery-state.ts";
 import { readSmallFile, smallFileText, withChecksum, withoutChecksum, writeSmallFile } from "../disk/small-file.ts";
 import type { FileEntry } from "../../actor.ts";
@@ -84,9 +84,9 @@ export class Lineage implements SharedLineage {
     return this.#recovery.memory.hasServed;
   }
 
-  /** For a member without a txn. */
-  isOwn(currentEpoch: number): boolean {
-    return hasOwnSpans(this.#recovery.stored, currentEpoch);
+  /** For a leader whose history ends with `last`. */
+  beginsNewEnsemble(currentEpoch: number, last: Zxid): boolean {
+    return beginsNewEnsemble(this.#recovery.stored, currentEpoch, last);
   }
 
   /** Call it before the epoch files are created. */
@@ -95,10 +95,7 @@ export class Lineage implements SharedLineage {
     const listing = io.track(io.cx.list(SNAPSHOT_DIRECTORY));
     const hasFile = yield* this.#read(io);
     const files = entriesOf(yield* io.must(listing));
-    // The next start needs the spans to find the gap again.
-    const showsGap = history.hasGap === true && marksIn(files).length > 0;
-    // If data was copied in, an existing lineage file describes the previous data.
-    if (!hasEpochFiles(files) && !showsGap && (hasFile || lastZxid > 0)) {
+    if (isLineageLeftOver(filesBeside(files), history.hasGap === true) && (hasFile || lastZxid > 0)) {
       this.#recovery.apply({ does: "findNoEpochs", seededEpoch: lastZxid > 0 ? epochOf(lastZxid) : undefined });
       yield* this.write(io);
     }
@@ -116,13 +113,10 @@ export class Lineage implements SharedLineage {
     yield* this.write(io);
   }
 
-  /**
-   * The spans of the history in a directory with these files. Without epoch files the data may have been copied in, unless
-   * its marks are left too: a start takes those for this history's.
-   */
+  /** The spans of the history in a directory with these files, for a start that checks whether it is complete. */
   static *spansIn(io: DiskIo, files: readonly FileEntry[]): DiskJob<Spans> {
     const lineage = new Lineage();
-    if (hasEpochFiles(files) || marksIn(files).length > 0) yield* lineage.#read(io);
+    if (!isLineageLeftOver(filesBeside(files), true)) yield* lineage.#read(io);
     return lineage.spans;
   }
 
@@ -266,4 +260,8 @@ function parseChoice(text: string): OpenChoice | undefined {
 
 export function hasEpochFiles(files: readonly FileEntry[]): boolean {
   return files.some(({ name }) => /^(accepted|current)Epoch$/.test(name));
+}
+
+function filesBeside(files: readonly FileEntry[]): FilesBeside {
+  return { hasEpochFiles: hasEpochFiles(files), hasMarks: marksIn(files).length > 0 };
 }

@@ -6,7 +6,6 @@
  */
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, parseZxidHex, ZXID_COUNTER_MAX, ZXID_ZERO, zxidHex } from "../../base/zxid.ts";
-import { LOSS_EPOCH_JUMP } from "./epochs.ts";
 
 /** The txns of one leader, or of one run of a standalone server. Apache's servers and earlier releases record none. */
 export interface Span {
@@ -20,15 +19,6 @@ export interface Span {
 
 /** Ascending. */
 export type Spans = readonly Span[];
-
-/**
- * How one of this server's txns relates to a leader's history:
- * - `shared`: part of it;
- * - `dropped`: not part of it, because a later leader of the same history went on without it;
- * - `other`: not part of it, and it may well have been committed;
- * - `unknown`: the lists do not say.
- */
-export type Relation = "shared" | "dropped" | "other" | "unknown";
 
 /** This many fit into a packet under the smallest jute.maxbuffer. */
 const SPANS_MAX = 32;
@@ -84,25 +74,6 @@ function isInitialCounter(counter: number, initialCounter: number): boolean {
 /** Both lists name the same writer for `zxid`, or neither names one. Only then can zxids be compared. */
 export function agreeOn(mine: Spans, theirs: Spans, zxid: Zxid): boolean {
   return [zxid, lastTxnAt(mine, zxid)].every((each) => spanOf(mine, each)?.id === spanOf(theirs, each)?.id);
-}
-
-export function relate(mine: Spans, theirs: Spans, last: Zxid): Relation {
-  const zxid = lastTxnAt(mine, last);
-  const [own, their] = [spanOf(mine, zxid), spanOf(theirs, zxid)];
-  const isRecorded = own !== undefined && their !== undefined;
-  if (isRecorded && own.id !== their.id) return "other";
-  const next = theirs.find(({ from }) => from > zxid);
-  if (next !== undefined && zxid > next.after && counterOf(zxid) > 0) {
-    // Epochs jump when the operator accepts a loss of data. A leader that does not know the span started from a backup.
-    const followsLoss = epochOf(next.from) - epochOf(zxid) >= LOSS_EPOCH_JUMP / 2;
-    // What a standalone server logs is committed.
-    const isStandalone = own !== undefined && counterOf(own.from) > 0;
-    if (followsLoss || isStandalone || counterOf(next.from) > 0 || (own !== undefined && their === undefined))
-      return "other";
-    return "dropped";
-  }
-  // An unrecorded epoch before the next span hides where this one ended.
-  return isRecorded && (next === undefined || epochOf(next.after) === epochOf(zxid)) ? "shared" : "unknown";
 }
 
 /** One line for each span, on disk and on the wire. */

@@ -4,15 +4,16 @@
  */
 import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { epochOf } from "../../base/zxid.ts";
+import type { EmptyIn } from "./evidence.ts";
+import { continuesOwnSpans, hasOwnSpans, spansToContinue } from "./evidence.ts";
 import type { Identity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
 import { lastTxnAt, withSpan } from "./lineage.ts";
-import type { LossRecord } from "./loss-record.ts";
 import { lossUnder } from "./loss-record.ts";
 import type {
   Hold,
   LossCommand,
+  LossRecord,
   MemoryState,
   OpenChoice,
   ProxyVote,
@@ -78,9 +79,6 @@ type LossEvent =
   /** After an accepted loss, it votes with its history up to `last`. */
   | { readonly does: "resume"; readonly last: Zxid }
   | { readonly does: "finishSalvage" };
-
-/** The currentEpoch of a member that has no txn. Undefined if it has one. */
-export type EmptyIn = number | undefined;
 
 /** From the end of an election until it serves. */
 type RoleEvent =
@@ -192,10 +190,8 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     case "lead": {
       const { stored } = state;
       const { last, from, id, emptyIn } = event;
-      const continuesOwn = emptyIn !== undefined && hasOwnSpans(stored, emptyIn);
-      // It goes on as it was before an interrupted synchronization, so no later span counts as part of its history.
-      const own = continuesOwn && last <= 0 ? stored.spans.filter((span) => endsBy([span], emptyIn)) : stored.spans;
-      const spans = withSpan(own, Math.max(last, 0) as Zxid, from, id);
+      const continuesOwn = hasOwnSpans(stored, emptyIn);
+      const spans = withSpan(spansToContinue(stored, emptyIn, last), Math.max(last, 0) as Zxid, from, id);
       const identity = event.identity && leadersIdentity(event.identity, stored.openChoice);
       return changed(withoutWaits(state), { stored: { spans, identity, loss: ownLoss(state, spans), continuesOwn } });
     }
@@ -208,7 +204,7 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
       const { theirs } = event;
       const spans = theirs?.spans ?? state.stored.spans;
       const loss = lossUnder(theirs, ownLoss(state, spans));
-      const continuesOwn = isContinuedBy(spans, state.stored, event.emptyIn);
+      const continuesOwn = continuesOwnSpans(spans, state.stored, event.emptyIn);
       return changed(withoutWaits(state), { stored: { spans, identity: theirs?.identity, loss, continuesOwn } });
     }
     case "replaceTree":
@@ -222,23 +218,6 @@ export function stateAfter(state: RecoveryState, event: RecoveryEvent): Recovery
     case "serve":
       return changed(state, { memory: { hasServed: true, command: undefined, hasDroppedConfig: false } });
   }
-}
-
-/**
- * Whether a member without a txn has been part of the ensemble that its lineage describes. A lineage is stored before
- * currentEpoch, so an interrupted synchronization can leave it with that of any ensemble.
- */
-export function hasOwnSpans({ spans, continuesOwn }: StoredState, currentEpoch: number): boolean {
-  return currentEpoch > 0 && (continuesOwn || endsBy(spans, currentEpoch));
-}
-
-function isContinuedBy(spans: Spans, stored: StoredState, emptyIn: EmptyIn): boolean {
-  if (emptyIn === undefined || endsBy(spans, emptyIn) || !hasOwnSpans(stored, emptyIn)) return false;
-  return stored.spans.some((own) => spans.some(({ id }) => id === own.id));
-}
-
-function endsBy(spans: Spans, epoch: number): boolean {
-  return spans.every(({ from }) => epochOf(from) <= epoch);
 }
 
 /** A fork that leads keeps its id. With its ensemble's, it would take a command that names the other side for itself. */

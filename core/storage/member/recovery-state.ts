@@ -3,11 +3,18 @@ import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { Identity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
-import type { LossRecord } from "./loss-record.ts";
 
 export interface RecoveryState {
   readonly stored: StoredState;
   readonly memory: MemoryState;
+}
+
+/** An ensemble's last accepted loss of data. */
+export interface LossRecord {
+  /** When the next leader was elected. */
+  readonly time: Millis;
+  /** The last txn that was kept. */
+  readonly zxid: Zxid;
 }
 
 /** What a leader sends of its lineage. */
@@ -31,7 +38,7 @@ export interface StoredState extends SharedLineage {
   readonly salvagedTo: Zxid | undefined;
   /** An automatic recovery has waited for this server's missing logs, and it has neither led nor followed since. */
   readonly areLogsAwaited: boolean;
-  /** The spans go beyond currentEpoch, and continue those that this server had without a txn. See `hasOwnSpans`. */
+  /** The spans go beyond currentEpoch, and continue those that this server had without a txn. Only evidence.ts reads it. */
   readonly continuesOwn: boolean;
 }
 

@@ -12,18 +12,17 @@ import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, formatZxid, packZxid, ZXID_COUNTER_MAX } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
-import { forkUnder } from "../../storage/member/commits.ts";
-import { LOSS_EPOCH_JUMP } from "../../storage/member/epochs.ts";
+import type { Relation } from "../../storage/member/evidence.ts";
+import { reachedEpoch, relate, spansWithTxns } from "../../storage/member/evidence.ts";
 import type { Origin } from "../../storage/member/identity.ts";
-import type { Relation, Spans } from "../../storage/member/lineage.ts";
-import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/member/lineage.ts";
-import type { OpenChoice, SharedLineage } from "../../storage/member/recovery-state.ts";
+import type { Spans } from "../../storage/member/lineage.ts";
+import { agreeOn, lastTxnAt, spanOf } from "../../storage/member/lineage.ts";
 import { hasData, hasNode, newestWrite, oldestNode } from "../../tree/data-age.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { Keeping } from "../install.ts";
 import type { RoleHost } from "../role.ts";
 
-type Host = Pick<RoleHost, "epochs" | "lineage" | "lastServed" | "state" | "repair" | "isOfOtherEnsemble">;
+type Host = Pick<RoleHost, "epochs" | "lineage" | "state" | "repair" | "isOfOtherEnsemble">;
 
 /** Whether a bug is planted (to test the simulator) that these checks would hide. They are then skipped. */
 export function trustsZxids(bugs: Bugs): boolean {
@@ -41,27 +40,16 @@ export class OwnHistory {
   /**
    * Why a leader of `epoch`, whose history ends at `zxid`, is not followed yet. Only a server without a vote gets here with
    * a later epoch of its own. A leader that lacks its txns has then either been replaced, and notices that within
-   * `patience` (`initLimit` plus `syncLimit` ticks), or leads another history. `lacksCommit`: see {@link forkUnder}.
+   * `patience` (`initLimit` plus `syncLimit` ticks), or leads another history. `lacksCommit`: one of them is known to be committed.
    */
   whyDoubted(now: Millis, epoch: number, zxid: Zxid, patience: Millis, lacksCommit: boolean): string | undefined {
-    const { lineage, state } = this.#host;
+    const { epochs, lineage, state } = this.#host;
     const last = state.tree.lastProcessedZxid;
-    if (epoch >= this.#epoch || (zxid >= last && !lacksCommit) || lineage.isGivenUp) return undefined;
+    if (epoch >= reachedEpoch(epochs.current, last) || (zxid >= last && !lacksCommit) || lineage.isGivenUp)
+      return undefined;
     const since = lineage.doubt(epoch, now);
     if (now - since > patience) return undefined;
     return `the leader of epoch ${epoch} lacks ${formatZxid(last)}, and may have been replaced`;
-  }
-
-  /** An interrupted DIFF leaves txns of a later epoch than the current one. */
-  get #epoch(): number {
-    return Math.max(this.#host.epochs.current, epochOf(this.#host.state.tree.lastProcessedZxid));
-  }
-
-  /** The choice that this server has to wait for, instead of following the leader of `epoch`. */
-  forkUnder(epoch: number, theirs: SharedLineage): OpenChoice | undefined {
-    const { lineage, lastServed: served, repair, state } = this.#host;
-    if (repair.isNeeded || repair.countsAsEmpty || !hasData(state.tree)) return undefined;
-    return forkUnder({ lineage, epoch: this.#epoch, last: state.tree.lastProcessedZxid, served }, epoch, theirs);
   }
 
   /** Why a DIFF, or a TRUNC to `cut`, cannot be accepted. `theirs` is undefined if the leader keeps no lineage. */
@@ -136,12 +124,9 @@ export class OwnHistory {
     if (repair.remains === undefined) return true;
     const { reached, oldestNode: oldest } = repair.remains;
     // The unreadable part may hold any txn of the last epoch, also those that an accepted loss has left behind.
-    const latest = packZxid(Math.max(epochs.current, epochOf(reached)), ZXID_COUNTER_MAX);
+    const latest = packZxid(reachedEpoch(epochs.current, reached), ZXID_COUNTER_MAX);
     const { spans } = lineage;
-    // Any leader may lack an epoch that was never established. No file reaches into that, and no loss precedes it.
-    const own = spans.filter(
-      ({ from }) => from < reached || spanOf(theirs, from) || epochOf(from) - epochOf(reached) >= LOSS_EPOCH_JUMP / 2,
-    );
+    const own = spansWithTxns(spans, reached, theirs);
     if ([reached, latest].some((zxid) => relate(own, theirs, zxid) === "other")) return false;
     if (spans.length > 0 && theirs.length > 0) return spans.some((own) => theirs.some(({ id }) => id === own.id));
     const isBehind = received.lastProcessedZxid < reached || relate([], theirs, reached) !== "unknown";

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
+import * as evidence from "../../../core/storage/member/evidence.ts";
 import * as identity from "../../../core/storage/member/identity.ts";
 import { NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import { HistoryWriter, SESSION } from "../../support/storage-history.ts";
@@ -22,13 +23,13 @@ test.each([
   ["a value in the root", treeOf(undefined, 700), 900, { beganEmpty: false, since: 700 }],
   ["a node from before 1970", treeOf(-5), 900, { beganEmpty: false, since: 0 }],
 ])("identity: a leader with %s dates its ensemble, in a form that can be stored", (_, tree, wall, expected) => {
-  const drawn = identity.drawIdentity(new Prng(1), wall, tree);
+  const drawn = evidence.drawIdentity(new Prng(1), wall, tree);
   expect(identity.parseIdentity(identity.formatIdentity(drawn))).toEqual({ id: drawn.id, ...expected });
 });
 
 test("identity: after a restore, the ensemble dates from its start or from the backup, whichever is older", () => {
   const own = { id: 7, beganEmpty: true, since: 600 };
-  expect([500, 700].map((time) => identity.restoredIdentity(own, treeOf(time)).since)).toEqual([500, 600]);
+  expect([500, 700].map((time) => evidence.restoredIdentity(own, treeOf(time)).since)).toEqual([500, 600]);
 });
 
 test.each([
@@ -38,6 +39,6 @@ test.each([
   ["an ensemble that began empty and later data without an identity", { beganEmpty: true }, { id: 0 }, false],
 ])("identity: whether %s are different ensembles", (_, first, second, areDifferent) => {
   const [a, b] = [first, second].map((own, i) => ({ id: i + 1, beganEmpty: false, since: 100, spanIds: [], ...own }));
-  expect(identity.areDifferentEnsembles(a, b)).toBe(areDifferent);
-  expect(identity.areDifferentEnsembles(b, a)).toBe(areDifferent);
+  expect(evidence.areDifferentEnsembles(a, b)).toBe(areDifferent);
+  expect(evidence.areDifferentEnsembles(b, a)).toBe(areDifferent);
 });

@@ -1,14 +1,8 @@
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../core/base/zxid.ts";
+import { relate } from "../../../core/storage/member/evidence.ts";
 import type { Spans } from "../../../core/storage/member/lineage.ts";
-import {
-  agreeOn,
-  formatSpans,
-  hasTxnsBetween,
-  parseSpans,
-  relate,
-  withSpan,
-} from "../../../core/storage/member/lineage.ts";
+import { agreeOn, formatSpans, hasTxnsBetween, parseSpans, withSpan } from "../../../core/storage/member/lineage.ts";
 
 /** Each step is the last zxid of a history, the epoch that continues it, and that epoch's id. */
 function lineage(...steps: [last: [number, number], epoch: number, id: number][]): Spans {

@@ -197,7 +197,7 @@ test("leader: with no txn, its lineage stays its own if currentEpoch cannot be w
   bench.join(2, { accepted: 2 });
   bench.settle(bench.disk);
   expect(bench.left).toContain("cannot be written");
-  expect([bench.lineage.spans.length, bench.lineage.isOwn(1)]).toEqual([2, true]);
+  expect([bench.lineage.spans.length, !bench.lineage.beginsNewEnsemble(1, 0)]).toEqual([2, true]);
 });
 
 test("leader: with no txn and a foreign lineage, it replaces that before it stores currentEpoch", () => {

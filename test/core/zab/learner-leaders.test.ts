@@ -113,7 +113,9 @@ test.each<[string, Change, string | undefined, Uint8Array?]>([
   ["has no txns of the leader's span", () => {}, undefined, LOSS],
   ["has a txn that its log lacks", (bench) => (bench.tree.lastProcessedZxid = z("1:3")), undefined],
 ])("learner: it leaves its leader, or dials it again, at a DIFF if it %s", (_, change, left, lineage) => {
-  const bench = Object.assign(askedByOurs(after(1)), { refusesLeaderOf: () => true });
+  const bench = Object.assign(askedByOurs(after(1)), {
+    objectionTo: (_, { identity }) => identity && { does: "refuseLeader" },
+  });
   change(bench);
   bench.say(packet(PacketType.diff, MINE.last, lineage), newLeader(2));
   expect([bench.left, bench.dialled.length]).toEqual([left, left ? 1 : 2]);

@@ -224,8 +224,8 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   isOfOtherEnsemble(): boolean {
     return false;
   }
-  refusesLeaderOf(): boolean {
-    return false;
+  objectionTo(): undefined {
+    return undefined;
   }
   onOtherHistory(_cx: Context, evidence: string): void {
     this.otherHistory = evidence;

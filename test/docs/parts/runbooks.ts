@@ -1,6 +1,6 @@
 /** The tables of the runbooks. */
 import { linkTo, TOPICS } from "../../../core/base/manual.ts";
-import { OTHERWISE, RULES } from "../../../core/server/data-loss/table.ts";
+import { RULES } from "../../../core/server/data-loss/table.ts";
 import { RESOURCES } from "../../../core/server/monitoring/resources.ts";
 import { FILE_WAITS } from "../../../core/server/files/waits.ts";
 import { ROLE_WAITS } from "../../../core/server/role-waits.ts";
@@ -13,7 +13,7 @@ export const RUNBOOK_PARTS = {
   decisions: () =>
     table(
       ["If", "Then"],
-      [...Object.values(RULES), ...OTHERWISE].map(({ when, result }) => [when, result]),
+      Object.values(RULES).map(({ when, result }) => [when, result]),
     ),
   waits: () =>
     table(

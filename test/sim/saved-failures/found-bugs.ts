@@ -59,10 +59,15 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A member that follows for a repair has accepted no loss, so the leader records none.
   "restarted-leader-is-named-by-a-damaged-follower": {
-    bug: patch("R5", "core/server/data-loss/loss-report.js", "|| «hasJumped»", "true"),
+    bug: patch(
+      "R5",
+      "core/server/data-loss/loss-report.js",
+      "hasAcceptedLoss(acceptedEpoch, elected.peerEpoch)",
+      "true",
+    ),
   },
   "log-and-epoch-files-are-removed-before-a-roll": {
-    bug: patch("D6", "core/storage/member/lineage-file.js", "|| «marksIn(files).length > 0»", "false"),
+    bug: patch("D6", "core/storage/member/lineage-file.js", "isLineageLeftOver(filesBeside(files), «true»)", "false"),
   },
   "member-restarts-while-a-gap-waits-for-its-repair": {
     bug: patch("D6", "core/storage/member/lineage-file.js", "history.hasGap === true", "false"),
@@ -241,7 +246,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     bug: {
       violates: "L1",
       edits: [
-        { file: "core/storage/member/identity.js", find: "tree.restoredAt === 0", replace: "true" },
+        { file: "core/storage/member/evidence.js", find: "tree.restoredAt === 0", replace: "true" },
         { file: "core/zab/install.js", find: "theirs?.identity", replace: "undefined" },
       ],
     },
@@ -342,7 +347,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A member without its lineage belongs to its ensemble, although the second leader's clock is behind the first's.
   "lineage-is-lost-after-a-leader-with-a-slow-clock": {
-    bug: patch("L1", "core/storage/member/identity.js", "return «identity.beganEmpty» ?", "false"),
+    bug: patch("L1", "core/storage/member/evidence.js", "return «identity.beganEmpty» ?", "false"),
   },
   "only-voter-needs-observers-that-ask-too-seldom": {
     bug: patch("L1", "core/election/election.js", '«role === "leading"» ? view.voters()', "false"),

@@ -13,6 +13,11 @@ test.each([
   ],
   ["seededAhead", { voters: ["seeded current", "older", "older"] }, "leads without the write of epoch 3"],
   ["otherSideChosen", { voters: ["current", "current", "other in the same epoch"] }, "no command ends the wait"],
+  [
+    "commitMissing",
+    { voters: ["older in the same epoch", "older in the same epoch", "current"] },
+    "gives up the write of epoch 3",
+  ],
   ["lossAccepted", { voters: ["current", "empty", "empty"] }, "no command ends the wait"],
 ])("the enumeration finds a violation only without the row %s", (name, volumes, violation) => {
   const run = () => check({ ...volumes, starts: "in turn", hasClients: true }, new Set());
@@ -21,6 +26,7 @@ test.each([
   onTestFinished(() => void Object.assign(RULES[name], row));
   delete RULES[name].onMessage;
   delete RULES[name].onCheck;
+  delete RULES[name].onLeader;
   expect(run).toThrow(violation);
 });
 

@@ -152,5 +152,6 @@ test("a member that cannot remove the note of its repair stops", () => {
 
 test("after a repair by Apache, a member protects the data that it has now from an ensemble that began empty later", () => {
   const { member } = repaired(damagedWith([], NONE, NONE));
-  expect(member.roleHost.refusesLeaderOf({ ...BEGAN_EMPTY.ensemble, since: 2000 })).toBe(true);
+  const theirs = { identity: { ...BEGAN_EMPTY.ensemble, since: 2000 }, spans: [] };
+  expect(member.roleHost.objectionTo(9, theirs)).toEqual({ does: "refuseLeader" });
 });

@@ -9,7 +9,7 @@ import { waitOf, WAITS } from "../../../../core/server/data-loss/waits.ts";
 import { Prng } from "../../../../core/base/prng.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../../core/config.ts";
 import { emptyTree } from "../../../../core/storage/snapshot/empty-tree.ts";
-import { areDifferentEnsembles, drawIdentity } from "../../../../core/storage/member/identity.ts";
+import { areDifferentEnsembles, drawIdentity } from "../../../../core/storage/member/evidence.ts";
 
 const text = (version: number) =>
   [1, 2, 3, 4].map((id) => `server.${id}=h${id}:2888:3888${id === 4 ? ":observer" : ""}\n`).join("") +

@@ -106,7 +106,7 @@ test("without the identity, the only copy is given up (H4)", () => {
     const ensemble = { ...standing.ensemble, id: 0, beganEmpty: false, since: 0, spanIds: [] };
     return { ...rest, standing: { ...standing, ensemble } };
   });
-  const plant = () => [withoutIdentity(), around(PeerRoleHost, "refusesLeaderOf", () => false)()];
+  const plant = () => [withoutIdentity(), around(PeerRoleHost, "objectionTo", () => undefined)()];
   const { procedure } = meeting(PLAIN, 9, "oldest");
   const steps = procedure!.steps.filter(({ op }) => op !== "awaitReason");
   expect(violationWith(plant, scenario({ procedure: { kind: "test", steps } }))?.invariant).toBe("H4");
