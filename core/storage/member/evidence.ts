@@ -123,13 +123,18 @@ export function drawIdentity(prng: Prng, wall: Millis, tree: DataTree): Identity
   return { id: 1 + prng.below(0xffff_ffff), beganEmpty: !hasData(tree) && tree.restoredAt === 0, since };
 }
 
+/** How far the clocks of two leaders may differ before one of them counts as wrong. */
+const CLOCK_SKEW_MAX: Millis = 5 * 60_000;
+
 /**
  * For a later leader, whose clock stamps the next txns. It may be behind the first leader's, and a member that has lost its
- * lineage would then seem to have older data than its own ensemble can have. The start never moves forward again, so a
- * clock that is far behind lets a member with an older backup follow. That member keeps its files.
+ * lineage would then seem to have older data than its own ensemble can have. So the start moves back. It never moves
+ * forward again, and any data from after it passes for this ensemble's. A wrong clock therefore does not move it at all.
  */
 export function continuedIdentity(identity: Identity, wall: Millis): Identity {
-  return identity.beganEmpty ? { ...identity, since: Math.min(identity.since, Math.max(0, wall)) } : identity;
+  const since = Math.max(0, wall);
+  const isSkewed = since < identity.since && identity.since - since <= CLOCK_SKEW_MAX;
+  return identity.beganEmpty && isSkewed ? { ...identity, since } : identity;
 }
 
 /** After an online restore the ensemble is the same, but its data may be older than its start. */

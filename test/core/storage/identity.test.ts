@@ -27,6 +27,20 @@ test.each([
   expect(identity.parseIdentity(identity.formatIdentity(drawn))).toEqual({ id: drawn.id, ...expected });
 });
 
+const [START, MINUTE] = [1_800_000_000_000, 60_000];
+
+test.each([
+  ["is ahead", START + MINUTE, START],
+  ["is a second behind", START - 1000, START - 1000],
+  ["is five minutes behind", START - 5 * MINUTE, START - 5 * MINUTE],
+  ["is six minutes behind", START - 6 * MINUTE, START],
+  ["is a year behind", START - 525_600 * MINUTE, START],
+  ["shows 1970", 0, START],
+])("identity: the start of the ensemble under a later leader whose clock %s", (_, wall, since) => {
+  const own = { id: 7, beganEmpty: true, since: START };
+  expect(evidence.continuedIdentity(own, wall)).toEqual({ ...own, since });
+});
+
 test("identity: after a restore, the ensemble dates from its start or from the backup, whichever is older", () => {
   const own = { id: 7, beganEmpty: true, since: 600 };
   expect([500, 700].map((time) => evidence.restoredIdentity(own, treeOf(time)).since)).toEqual([500, 600]);
