@@ -29,7 +29,8 @@ function drawBase(prng: Prng, seed: number, about: string, standalone: boolean):
     ...drawSettings(prng.fork("settings"), {
       run: standalone ? "standalone" : "small",
       voters,
-      config: TIMES,
+      // A run that may reconfigure skips ACLs.
+      config: { ...TIMES, reconfigEnabled: false },
       // A leader that restarts at once is back before the others have elected another.
       ensemble: { finalizeWait: 40 },
     }),
@@ -82,16 +83,17 @@ export function drawOldPassword(seed: number, standalone: boolean): Scenario {
 export function drawLogins(seed: number, standalone: boolean): Scenario {
   const prng = new Prng(seed).fork("logins");
   const base = drawBase(prng, seed, "Clients log in while their reads wait.", standalone);
-  const drawClient = (path: string): ClientPlan => {
+  const drawClient = (path: string, i: number): ClientPlan => {
     const reads = (at: Millis): Step[] =>
       Array.from({ length: drawFrom(prng, [1, 3]) }, () => ({ at, ...drawRead(prng, path) }));
     const at = WARM_UP + drawFrom(prng, [50, 100]);
     const steps: Step[] = [
       { at: WARM_UP, op: "create", path, acl: "alice" },
-      prng.chance(1, 4) ? { at, op: "sync", path } : { at, op: "create", path: `${path}-open` },
+      i > 0 && prng.chance(1, 2) ? { at, op: "sync", path } : { at, op: "create", path: `${path}-open` },
       ...reads(at),
       { at, op: "addAuth", user: "alice" },
-      ...(prng.chance(1, 2) ? reads(at) : []),
+      // Reads that wait with the new login may hide its loss, so the first client has none.
+      ...(i > 0 ? reads(at) : []),
       ...reads(RESTART_AT),
       { at: RESTART_AT, op: "setData", path },
     ];

@@ -21,7 +21,7 @@ export const SAFEGUARDS: Readonly<Record<Safeguard, DrawSafeguard>> = {
   "old password refused": drawOldPassword,
   "login behind a waiting read": drawLogins,
   "fork at the recorded commit": (seed) => drawProcedureBy(seed, "old-volumes", (draft) => oldVolumes(draft, true)),
-  "clock far behind the ensemble's start": (seed) => drawProcedureBy(seed, "foreign-volume", foreignVolume),
+  "foreign volume waits after a wrong clock": (seed) => drawProcedureBy(seed, "foreign-volume", foreignVolume),
   "log behind the recorded commit": (seed) => drawProcedureBy(seed, "old-logs", oldLogs),
 };
 

@@ -1,5 +1,6 @@
 /** Procedures in which members start with a volume that is not the one with which they stopped. */
 import type { Millis } from "../../core/actor.ts";
+import { nameOf } from "../base/names.ts";
 import { pick } from "../base/random.ts";
 import type { ProcedureDraft } from "./procedure-draft.ts";
 import type { Result } from "./procedures.ts";
@@ -17,14 +18,14 @@ const ELECTION_TIME: Millis = 700;
 export function foreignVolume(draft: ProcedureDraft): Result {
   const servers = drawServers(draft);
   const [wrong, ...others] = draft.shuffled(servers) as [string, ...string[]];
+  const foreign = nameOf(servers.length + 1);
   const age = pick(draft.prng, [HOUR, 24 * HOUR, YEAR]);
   const behind = age + pick(draft.prng, [HOUR, YEAR]);
   draft.sample = pick(draft.prng, ["none", "defaults"] as const);
   draft.ensemble = { standaloneEnabled: false };
-  draft.create([wrong], 5, 1);
-  draft.stop([wrong]);
-  draft.add({ op: "backup", servers: [wrong] });
-  draft.add({ op: "empty", servers: [wrong] });
+  draft.create([foreign], 4, 1);
+  draft.stop([foreign]);
+  draft.add({ op: "backup", servers: [foreign] });
   draft.add({ op: "stepWall", servers, by: age });
   draft.create(servers, 1);
   draft.stop(servers);
@@ -34,14 +35,15 @@ export function foreignVolume(draft: ProcedureDraft): Result {
   draft.write(servers);
   draft.stop(servers);
   draft.begin();
-  draft.add({ op: "restore", servers: [wrong], part: "apache" });
+  draft.add({ op: "restore", servers: [wrong], part: "apache", from: foreign });
   const first = others.slice(0, servers.length >> 1);
   draft.startInAnyOrder([wrong, ...first]);
   draft.startInAnyOrder(without(others, first), ELECTION_TIME);
-  draft.awaitLeader(others, { keeps: "best" });
+  draft.awaitLeader(others, { keeps: "all" });
+  draft.add({ op: "awaitReason", servers: [wrong] });
   draft.empty([wrong]);
-  draft.start([wrong], servers, { keeps: "best" });
-  return { servers };
+  draft.start([wrong], servers, { keeps: "all" });
+  return { servers, clones: [foreign] };
 }
 
 /**

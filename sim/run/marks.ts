@@ -85,7 +85,7 @@ const TABLE = {
   "old password refused": { safeguard: true, standalone: true },
   "login behind a waiting read": { safeguard: true, reportedAs: ["loginBehindRead"], standalone: true },
   "fork at the recorded commit": { safeguard: true, reportedAs: ["forkedAtRecord"] },
-  "clock far behind the ensemble's start": { safeguard: true, reportedAs: ["startKept"] },
+  "foreign volume waits after a wrong clock": { safeguard: true },
   "log behind the recorded commit": { safeguard: true, reportedAs: ["logBehindRecord"] },
 } as const;
 export type Safeguard = {
@@ -113,6 +113,8 @@ export class Marks implements Observer {
   readonly seen: Map<Mark, number> = new Map();
   readonly #syncs: Map<string, Sync> = new Map();
   #epochs = 0;
+  /** A leader whose clock was far behind has left the ensemble's start as it was. */
+  #isStartKept = false;
 
   mark(name: Mark, times = 1): void {
     if (times > 0) this.seen.set(name, (this.seen.get(name) ?? 0) + times);
@@ -136,6 +138,11 @@ export class Marks implements Observer {
   }
   onMark(_host: string, mark: ServerMark): void {
     if (SERVER_MARKS.has(mark)) this.mark(SERVER_MARKS.get(mark)!);
+    this.#isStartKept ||= mark === "startKept";
+  }
+  /** A member that was given data without a lineage waits, because it takes the others for another ensemble. */
+  onForeignVolumeWaits(): void {
+    if (this.#isStartKept) this.mark("foreign volume waits after a wrong clock");
   }
 
   onExit(host: string): void {

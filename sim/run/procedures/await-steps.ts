@@ -183,6 +183,7 @@ export function awaitReason(
     const waiting = waitingOf(run, server);
     if (waiting === undefined) run.told.delete(server);
     else run.told.set(server, waiting);
+    if (waiting?.kind === "ensemble" && run.seeded.has(server)) run.marks.onForeignVolumeWaits();
   }
 }
 

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { expect } from "vitest";
 import type { MutantName } from "../../../core/mutants.ts";
-import type { Mark } from "../../../sim/run/marks.ts";
+import type { Mark, Safeguard } from "../../../sim/run/marks.ts";
 
 /**
  * `find` is an expression inside a function, which occurs once in `file` of `dist`. `replace` is evaluated in its place.
@@ -32,6 +32,8 @@ export interface Trial {
   readonly name: string;
   /** A scenario file. Without it, `name` is that of a named scenario. */
   readonly text?: string;
+  /** In place of a scenario: the runs that the first 50 seeds of a campaign have for this safeguard. */
+  readonly safeguard?: Safeguard;
   readonly bug: Bug;
 }
 
