@@ -36,6 +36,8 @@ export class GapInMarksOnly extends DamageError {}
 /** The first advice wherever data is missing: an empty mount point looks like a new or an emptied directory. */
 export const CHECK_MOUNTS = "check that the volumes of dataDir and dataLogDir are mounted";
 
+export const UNUSABLE = "the data directory cannot be used";
+
 const DAMAGE_ADVICE =
   'Run "vivarium data repair" with the zoo.cfg or data directory of this server: it says what it would do, and asks before it changes anything';
 

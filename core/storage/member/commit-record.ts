@@ -1,14 +1,17 @@
 /**
  * The file `version-2/lastCommitted` has the last txn that this member has both served and made durable (commits.ts). It
  * is written in the background, and no request waits for it. A missing or torn file only means that less is known.
+ *
+ * A start takes a history that ends before that txn for damaged (startup/completeness.ts). So whatever shortens the history
+ * on purpose calls {@link forgetCommitAfter} first.
  */
-import type { Context, FileName, Millis } from "../../actor.ts";
+import type { Context, DiskOutcome, FileEntry, FileName, Millis } from "../../actor.ts";
 import { logRefusal } from "../../base/invalid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { parseZxidHex, zxidHex } from "../../base/zxid.ts";
 import type { EnsembleConfig } from "../../config.ts";
 import type { DiskIo, DiskJob, DiskRunner, StorageError } from "../disk/disk-runner.ts";
-import { fileIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
+import { baseNameOf, fileIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
 import { readSmallFile, smallFileText, SmallFileWriter, withChecksum, withoutChecksum } from "../disk/small-file.ts";
 import type { Commit } from "./commits.ts";
 import { commitAt, hasCommit } from "./commits.ts";
@@ -18,6 +21,28 @@ export const COMMIT_FILE: FileName = fileIn(SNAPSHOT_DIRECTORY, "lastCommitted")
 
 export const COMMIT_RECORD_INTERVAL: Millis = 10_000;
 const FORMAT = /^version 1\ncommitted ([0-9a-f]+) ([0-9a-f]{1,8})\n/;
+
+/** Undefined if the file is missing or unusable. */
+export function parseCommit(outcome: DiskOutcome): Commit | undefined {
+  const [, hex = "", id = ""] = FORMAT.exec(withoutChecksum(smallFileText(outcome) ?? "") ?? "") ?? [];
+  const zxid = parseZxidHex(hex);
+  return zxid === undefined ? undefined : { zxid, spanId: Number.parseInt(id, 16) };
+}
+
+/** `data` lists the snapshot directory. */
+export function hasCommitFile(data: readonly FileEntry[]): boolean {
+  return data.some(({ name }) => name === baseNameOf(COMMIT_FILE));
+}
+
+/**
+ * Removes the record, unless a history that ends with `end` still reaches it: the member needs it to refuse a leader that
+ * lacks the txn. Durable with the next sync of the directory.
+ */
+export function* forgetCommitAfter(io: DiskIo, data: readonly FileEntry[], end: Zxid): DiskJob {
+  if (!hasCommitFile(data)) return;
+  const commit = end > 0 ? parseCommit(yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE))) : undefined;
+  if (commit === undefined || commit.zxid > end) yield* io.remove([COMMIT_FILE]);
+}
 
 export class CommitRecord {
   /** The last txn that this member has served, in this process or an earlier one. Its history may have lost it since. */
@@ -42,13 +67,10 @@ export class CommitRecord {
   }
 
   *load(io: DiskIo): DiskJob {
-    const whole = smallFileText(yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE)));
-    if (whole === undefined) return;
-    const [, hex = "", id = ""] = FORMAT.exec(withoutChecksum(whole) ?? "") ?? [];
-    const zxid = parseZxidHex(hex);
-    if (zxid === undefined)
+    const outcome = yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE));
+    this.served = parseCommit(outcome);
+    if (this.served === undefined && smallFileText(outcome) !== undefined)
       io.cx.facts.log("warn", "ignoring an unusable record of the last commit", { file: COMMIT_FILE });
-    else this.served = { zxid, spanId: Number.parseInt(id, 16) };
   }
 
   /** The member serves a tree at `applied`, or has just stopped serving it. */

@@ -29,6 +29,15 @@ export function hasCommit(spans: Spans, last: Zxid, { zxid, spanId }: Commit): b
   return zxid <= last && spanOf(spans, zxid)?.id === spanId && relate(spans, spans, zxid) === "shared";
 }
 
+/**
+ * Whether a history that ends before a recorded `commit` has lost it. The lineage must still have the txn in its span,
+ * which it does not after an accepted loss, a seeding or a restore. And the member must have begun a log with syncs since
+ * its last start or rewrite (`hasMarkedLog`). Those accept the history as it is, and before 0.13.0 they left the record.
+ */
+export function hasLostCommit(spans: Spans, commit: Commit, hasMarkedLog: boolean): boolean {
+  return hasMarkedLog && hasCommit(spans, commit.zxid, commit);
+}
+
 /** The last txn up to `last` that is known to be committed; 0 if none is. */
 function lastCommitted(spans: Spans, last: Zxid, served: Commit | undefined): Zxid {
   const span = spanOf(spans, lastTxnAt(spans, last));

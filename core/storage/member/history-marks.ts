@@ -33,6 +33,7 @@ import {
   snapshotsIn,
 } from "../disk/files.ts";
 import { entriesOf } from "../disk/listing.ts";
+import { forgetCommitAfter } from "./commit-record.ts";
 
 const MARK = /^(newestLog|reached)\.([0-9a-f]+)$/;
 const NOTHING = new Uint8Array(0);
@@ -132,9 +133,13 @@ export function* markSnapshot(io: DiskIo, config: ServerConfig, snapshot: FileNa
   yield* markReached(io, earlier, zxid);
 }
 
-/** Call it only while the intent file of a truncation or replacement exists. Durable with the next directory sync. */
-export function* removeMarks(io: DiskIo): DiskJob {
+/**
+ * Removes the marks, and a record of a commit that the new history lacks. That ends with `end`, or has nothing in common with
+ * the old one. Call it only while the intent file of a truncation or replacement exists. Durable with the next directory sync.
+ */
+export function* removeMarks(io: DiskIo, end: Zxid = ZXID_ZERO): DiskJob {
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
+  yield* forgetCommitAfter(io, data, end);
   yield* io.remove(marksIn(data).map(({ file }) => file));
 }
 

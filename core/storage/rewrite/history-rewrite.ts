@@ -8,7 +8,7 @@
  * no such note and ignores ours.
  */
 import type { DirectoryName, FileEntry, FileName, Millis } from "../../actor.ts";
-import { parseZxidHex, zxidHex } from "../../base/zxid.ts";
+import { parseZxidHex, ZXID_ZERO, zxidHex } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import type { Bugs } from "../../mutants.ts";
@@ -204,14 +204,14 @@ function* finishReplacing(
   }
   // Until the logs have moved, only the marks tell a missing log volume from a member that had no log.
   if (how === "aside") for (const logs of newestLast((yield* listHistory(io)).logs)) yield* keep(logs);
-  yield* removeMarks(io);
+  const end = snapshotZxidOf(snapshot);
+  yield* removeMarks(io, how === "aside" || isRepair ? ZXID_ZERO : end);
   const old = yield* allBut(io, snapshot);
   if (how === "aside") {
     yield* Lineage.replace(io, identity);
     // Without the old snapshots, a mark that returns after a power loss would show logs that never existed.
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   }
-  const end = snapshotZxidOf(snapshot);
   if (tail === undefined) for (const files of withNewestLogLast(old, end)) yield* keep(files);
   else yield* keepTail(io, old, tail, time, end);
   yield* markReached(io, [], reachedBy(config, snapshot));
@@ -323,7 +323,7 @@ function* carryOut(
     time === undefined
       ? io.remove(files)
       : io.all(files.map((file) => io.cx.rename(file, keptName("truncated", time, file))));
-  yield* removeMarks(io);
+  yield* removeMarks(io, end);
   yield* takeOut(snapshots.map(({ file }) => file));
   yield* io.all([io.cx.syncDirectory(SNAPSHOT_DIRECTORY)]);
   for (const [i, group] of newestLast(logs, end).entries()) {

@@ -1,14 +1,17 @@
 /**
- * Compares the history that a start has read with what the server has recorded about it: its marks, its lineage and its
- * currentEpoch. A lost file leaves no trace in the digests if they are off, if it is the newest, or if its txns only
+ * Compares the history that a start has read with what the server has recorded about it: its marks, its lineage, its
+ * currentEpoch and its last commit. A lost file leaves no trace in the digests if they are off, if it is the newest, or if its txns only
  * concern sessions or the nodes below /zookeeper.
  */
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, formatZxid, nextZxid, packZxid, ZXID_ZERO } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
-import { CHECK_MOUNTS, DamageError, GapInMarksOnly } from "../disk/damage.ts";
+import { CHECK_MOUNTS, DamageError, GapInMarksOnly, UNUSABLE } from "../disk/damage.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { explain } from "../disk/disk-runner.ts";
+import { COMMIT_FILE, hasCommitFile } from "../member/commit-record.ts";
+import type { Commit } from "../member/commits.ts";
+import { hasLostCommit } from "../member/commits.ts";
 import { storedCurrentEpoch } from "../member/epochs.ts";
 import { baseNameOf, displayName, LINEAGE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
 import type { Mark } from "../member/history-marks.ts";
@@ -123,6 +126,31 @@ function wasMemberLast(data: Layout["data"]): boolean {
   return hasEpochFiles(data) && !data.some(({ name, size }) => name === "joinedMembers" && size === 1);
 }
 
+/**
+ * A mark shows that a log is gone, and only the record of the last `commit` that its end is. Throws if it does. A record
+ * beyond the history that proves no loss is removed, before the mark of a new log could make it count.
+ */
+export function* checkCommit(
+  io: DiskIo,
+  config: ServerConfig,
+  { data }: Layout,
+  last: Zxid,
+  commit: Commit | undefined,
+): DiskJob {
+  // A rewrite that this start has finished may have removed the file since it was read.
+  if (commit === undefined || commit.zxid <= last || !hasCommitFile(data) || config.forceSync === false) return;
+  const hasMarkedLog = marksIn(data).some(({ isOfLog }) => isOfLog);
+  if (!hasLostCommit(yield* Lineage.spansIn(io, data), commit, hasMarkedLog))
+    return yield* explain(UNUSABLE, removeDurably(io, [{ file: COMMIT_FILE }]));
+  throw new DamageError(
+    `transactions are missing: the history ends with ${formatZxid(last)}, but this server had committed ${formatZxid(commit.zxid)}. ` +
+      `First ${CHECK_MOUNTS}. Then check that its logs in ${displayName(LOG_DIRECTORY, config.description)} are not an ` +
+      "earlier copy than its dataDir",
+    { kind: "files", files: [COMMIT_FILE] },
+    last,
+  );
+}
+
 /** Records how far a complete and durable history goes, for the next {@link checkComplete}. */
 export function* markComplete(io: DiskIo, config: ServerConfig, files: Layout, history: History): DiskJob {
   const marks = marksIn(files.data);
@@ -134,12 +162,12 @@ export function* markComplete(io: DiskIo, config: ServerConfig, files: Layout, h
   // With marks on both sides, a later start would take this jump for a loss.
   const before = marks.filter(({ zxid }) => zxid < jump.zxid);
   const after = marks.filter(({ zxid }) => zxid >= jump.zxid);
-  if (before.length > 0) yield* explain("the data directory cannot be used", removeDurably(io, before));
+  if (before.length > 0) yield* explain(UNUSABLE, removeDurably(io, before));
   yield* markReached(io, after, last, jump.zxid);
 }
 
-function* removeDurably(io: DiskIo, marks: readonly Mark[]): DiskJob {
-  yield* io.remove(marks.map(({ file }) => file));
+function* removeDurably(io: DiskIo, files: readonly Pick<Mark, "file">[]): DiskJob {
+  yield* io.remove(files.map(({ file }) => file));
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
 }
 

@@ -12,8 +12,8 @@ import type { ServerConfig } from "../../config.ts";
 import type { Bugs } from "../../mutants.ts";
 import { NO_BUGS } from "../../mutants.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
-import { checkComplete, markComplete } from "./completeness.ts";
-import { DamageError, GapBetweenLogs } from "../disk/damage.ts";
+import { checkCommit, checkComplete, markComplete } from "./completeness.ts";
+import { DamageError, GapBetweenLogs, UNUSABLE } from "../disk/damage.ts";
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { attempt, explain, StorageError, unlessMissing } from "../disk/disk-runner.ts";
 import {
@@ -30,6 +30,8 @@ import type { LogFile, SnapshotFile } from "../disk/files.ts";
 import type { History, OnTree } from "./history-reading.ts";
 import { readHistory } from "./history-reading.ts";
 import { finishRewrite, hasRewriteNote } from "../rewrite/history-rewrite.ts";
+import { readSmallFile } from "../disk/small-file.ts";
+import { COMMIT_FILE, parseCommit } from "../member/commit-record.ts";
 import { findMarkers, removeMarkers, syncEarlierRemoval } from "../member/initialize-marker.ts";
 import { keptName, timeForKept } from "../disk/kept-files.ts";
 import { NEXT_TAIL } from "../rewrite/kept-tail.ts";
@@ -73,9 +75,10 @@ export interface Recovered {
 
 const UNSYNCED_LOGS_DROPPED = "with forceSync=no, a power loss left logs empty or behind a gap: starting without them";
 const ACLS_MISSING = "the snapshot and the logs lack the ACLs of some nodes, so those nodes admit no client";
-const UNUSABLE = "the data directory cannot be used";
 
 export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS, onTree?: OnTree): DiskJob<Recovered> {
+  // The record comes first: `vivarium data` also reads the files of a running server, whose record and logs keep growing.
+  const commit = parseCommit(yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE)));
   const files = yield* cleanUp(io, config);
   const markers = yield* explain(UNUSABLE, findMarkers(io, files));
   const isMarked = markers.length > 0;
@@ -87,6 +90,7 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS,
   if (history instanceof StorageError) throw history;
   if (error !== undefined) throw error;
   const { tree, loaded, incomplete, isEmpty } = history;
+  yield* checkCommit(io, config, files, tree.lastProcessedZxid, commit);
   if (config.purgeInterval > 0 && loaded !== undefined) yield* autopurge(io, config, { loaded: loaded.zxid });
   yield* makeDurable(io, config, files.logs, history);
   if (isEmpty) {
