@@ -38,9 +38,8 @@ export function foreignVolume(draft: ProcedureDraft): Result {
   draft.add({ op: "restore", servers: [wrong], part: "apache", from: foreign });
   const first = others.slice(0, servers.length >> 1);
   draft.startInAnyOrder([wrong, ...first]);
-  draft.startInAnyOrder(without(others, first), ELECTION_TIME);
-  draft.awaitLeader(others, { keeps: "all" });
-  draft.add({ op: "awaitReason", servers: [wrong] });
+  draft.add({ op: "awaitReason", servers: [wrong], after: ELECTION_TIME, keeps: "all" });
+  draft.start(without(others, first), others, { keeps: "all" });
   draft.empty([wrong]);
   draft.start([wrong], servers, { keeps: "all" });
   return { servers, clones: [foreign] };

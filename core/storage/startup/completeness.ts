@@ -142,6 +142,7 @@ export function* checkCommit(
   const hasMarkedLog = marksIn(data).some(({ isOfLog }) => isOfLog);
   if (!hasLostCommit(yield* Lineage.spansIn(io, data), commit, hasMarkedLog))
     return yield* explain(UNUSABLE, removeDurably(io, [{ file: COMMIT_FILE }]));
+  io.cx.facts.mark?.("logBehindRecord");
   throw new DamageError(
     `transactions are missing: the history ends with ${formatZxid(last)}, but this server had committed ${formatZxid(commit.zxid)}. ` +
       `First ${CHECK_MOUNTS}. Then check that its logs in ${displayName(LOG_DIRECTORY, config.description)} are not an ` +

@@ -43,6 +43,8 @@ interface Run {
   };
   /** They end after a wrong step, and before probes forge histories. */
   readonly recoveries: { readonly isOff: boolean };
+  /** The server that `host` knows by `id`. */
+  readonly nameOf: (id: number, host: string) => string;
   readonly report: ReportViolation;
 }
 
@@ -119,7 +121,10 @@ export class FileContents implements Checker {
     if (epoch === "currentEpoch" && text !== "0") this.#adopted.add(host);
     if (name === LINEAGE_FILE) return this.#wrongInLineage(text, bytes);
     if (name.endsWith("/joinedMembers") && !this.#mayPresumeJoined) {
-      const stranger = text.match(/\d+/g)?.find((id) => !this.#adopted.has(nameOf(Number(id))));
+      // A clone's file may list its own members, and those of the source that it was copied from.
+      const hasAdopted = (id: number): boolean =>
+        [nameOf(id), this.#run.nameOf(id, host)].some((one) => this.#adopted.has(one));
+      const stranger = text.match(/\d+/g)?.find((id) => !hasAdopted(Number(id)));
       return stranger && finding`server ${stranger} has never adopted an epoch`;
     }
     const version = /\.dynamic\.(\w+)$/.exec(name)?.[1];

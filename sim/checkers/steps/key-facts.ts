@@ -16,7 +16,8 @@ interface Host {
   lacksState?: boolean;
   /** Its last start has found the file `secretPasswords`. */
   hasMark?: boolean;
-  leads?: boolean;
+  /** In its present role. It `learns` from the start of its synchronization. */
+  does?: "leads" | "learns" | undefined;
   hasSetting?: boolean;
   /** Set once it has been an obstacle: the last epoch in which it has served without being one. */
   clearedIn?: number;
@@ -60,26 +61,30 @@ export class KeyFacts {
 
   onServing(name: string, epoch: number): void {
     const host = this.#hosts.of(name);
-    if (host.leads === true) this.#lossesBefore.set(epoch, this.losses);
+    if (host.does === "leads") this.#lossesBefore.set(epoch, this.losses);
     host.lacksState = false;
     if (host.hasAnotherId === true) return;
     if (host.clearedIn !== undefined && !host.hasSetting && !host.hasFailedWrite) host.clearedIn = epoch;
   }
 
-  /** A learner stores its leader's state before the epoch. */
-  onAdopted(name: string): void {
-    const host = this.#hosts.of(name);
-    if (host.leads !== true) host.lacksState = false;
+  onSynced(name: string): void {
+    this.#hosts.of(name).does = "learns";
   }
 
-  onNotLeading(name: string): void {
-    this.#hosts.of(name).leads = false;
+  /** A learner stores its leader's state before the epoch. A start and a leader report their epochs too. */
+  onAdopted(name: string): void {
+    const host = this.#hosts.of(name);
+    if (host.does === "learns") host.lacksState = false;
+  }
+
+  onRoleEnded(name: string): void {
+    this.#hosts.of(name).does = undefined;
   }
 
   /** Also for a standalone server. `isAlone`: its quorum needs no other server. */
   onLeading(name: string, isAlone: boolean): void {
     const leader = this.#hosts.of(name);
-    leader.leads = true;
+    leader.does = "leads";
     if (!leader.lacksState) return;
     const others = [...this.#hosts].flatMap(([other, host]) => (other === name ? [] : [host]));
     if (!isAlone && !others.some((host) => host.lacksState || host.durable === undefined)) return;
@@ -107,7 +112,7 @@ export class KeyFacts {
     else if (verb === "rename") host.renamed = host.appended;
     else if (verb === "append") {
       host.appended = String(bytes);
-      if (host.leads === true) this.onLeading(name, false);
+      if (host.does === "leads") this.onLeading(name, false);
     }
   }
 }

@@ -99,9 +99,9 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     const isReadOnly = role === "readonly";
     this.#rolesChangedAt = this.#setup.now();
     if (role === "leading") this.keys.onLeading(host, this.#setup.isQuorumAlone?.(host) === true);
-    else this.keys.onNotLeading(host);
     if (epoch > 0 && !isReadOnly) this.keys.onServing(host, epoch);
-    if (epoch === 0 && !isReadOnly) return this.onExit(host);
+    else if (role !== "leading") this.keys.onRoleEnded(host);
+    if (epoch === 0 && !isReadOnly) return this.#stopServing(host);
     this.#serving.set(host, { epoch: isReadOnly ? 0 : epoch, isReadOnly, leads: role === "leading", until: Infinity });
   }
 
@@ -112,6 +112,10 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     if (!this.#setup.isStandalone(host)) return;
     this.keys.onLeading(host, true);
     this.keys.onServing(host, 1);
+  }
+
+  onSynced(host: string): void {
+    this.keys.onSynced(host);
   }
 
   onAdopted(host: string): void {
@@ -158,7 +162,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     this.keys.onDiskOp(host, request, outcome);
     if (outcome.kind === "failed" && outcome.error === "full" && this.#setup.isStandalone(host)) {
-      this.onExit(host);
+      this.#stopServing(host);
       this.#cannotLog.add(host);
     }
     const zxid = restoreNotedBy(request);
@@ -169,6 +173,11 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   }
 
   onExit(host: string): void {
+    this.keys.onRoleEnded(host);
+    this.#stopServing(host);
+  }
+
+  #stopServing(host: string): void {
     if (this.#refusals.of(host).splice(0).length > 0) this.unchecked ??= UNPROVEN_EXPIRY;
     this.#cannotLog.delete(host);
     const serving = this.#serving.get(host);

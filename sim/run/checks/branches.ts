@@ -169,6 +169,11 @@ export class Branches {
     this.#replace(server, { ...backup, isDamaged: true });
   }
 
+  /** The server's history may now end before txns that were durable. */
+  logsReplaced(server: string): void {
+    this.#replace(server, { ...this.#backupOf(server), isDamaged: true });
+  }
+
   dataMounted(server: string): void {
     this.#replace(server, this.#unmounted.get(server));
   }

@@ -61,7 +61,16 @@ export function writes({ ensemble, checkers, verdict }: CheckedRun): Check {
 export function fileContents(run: CheckedRun): Check {
   const { truth: disks, recoveries } = run.checkers;
   const [histories, report] = [referenceOf(run), run.verdict.reportWrongStep];
-  return observing(new FileContents({ ensemble: () => run.ensemble, disks, histories, recoveries, report }));
+  return observing(
+    new FileContents({
+      ensemble: () => run.ensemble,
+      disks,
+      histories,
+      recoveries,
+      nameOf: (id, host) => run.nameOf(id, host),
+      report,
+    }),
+  );
 }
 
 export function removedFiles({ scenario, world, checkers, report }: CheckedRun): Check {

@@ -116,7 +116,10 @@ function restore(
   backups: ReadonlyMap<string, Files>,
 ): void {
   const filesFor = (server: string): Files => run.reader.partOf(backups.get(from ?? server)!, part);
-  if (part === "logs") return servers.forEach((server) => exchange(run, server, "logs", filesFor(server)));
+  if (part === "logs") {
+    for (const server of servers) exchange(run, server, "logs", filesFor(server));
+    return servers.forEach((server) => run.checkers.branches.logsReplaced(server));
+  }
   if (part !== "directory") for (const server of servers) run.seeded.add(server);
   for (const server of servers) replace(run, server, filesFor(server));
   run.checkers.deadSessions.onRestored();

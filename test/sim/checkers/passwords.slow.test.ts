@@ -10,6 +10,8 @@ import { around, violationWith } from "../../support/planted-bugs.ts";
 
 const RESTARTS = findScenario("sessions-outlive-a-change-of-passwords").scenario;
 const PROBED = scenario({ probes: ["resume"], failFast: true });
+/** All servers lose their key before the probe's session begins, and keep the file `secretPasswords`. */
+const AFTER_LOSS = { ...PROBED, passwords: { keyLostOneIn: 1 }, faults: [crashAt(500, "servers", { down: 50 })] };
 
 test.each([
   [
@@ -36,6 +38,18 @@ test.each([
       self.hear = () => false;
       lead(cx, { ...facts, heard: facts.heard.filter(([, obstacle]) => obstacle !== undefined) }, then);
     }),
+  ],
+  [
+    "issues public passwords after the loss of its key",
+    "E4",
+    AFTER_LOSS,
+    around(SessionPasswords, "of", (_of, _self, session) => publicPassword(session)),
+  ],
+  [
+    "refuses the passwords of a key that has replaced a lost one",
+    "E2",
+    AFTER_LOSS,
+    around(SessionPasswords, "matches", () => false),
   ],
   ["refuses public passwords at once after a change", "E2", RESTARTS, around(PasswordChange, "concerns", () => false)],
   [

@@ -112,6 +112,14 @@ test("a campaign's summary names the thresholds and modes that no run crossed", 
   expect(summary).toMatch(/^thresholds and modes crossed: \d+ of \d+\nnever crossed: .*\bsnapCount\b/m);
 });
 
+test("a campaign's summary names the safeguards that never decided", () => {
+  const report = shard(1, 1);
+  const { "lost key taken from a learner": times, ...marks } = report.marks;
+  expect(times).toBeGreaterThan(0);
+  const summary = formatCampaign({ ...report, marks }, true).join("\n");
+  expect(summary).toMatch(/^safeguards that decided: [1-9] of \d+\nnever decided: lost key taken from a learner\b/m);
+});
+
 fullTest(
   "the first seeds cross every threshold and mode, 70 have traffic after every unusual event, and none violates anything",
   () => {
