@@ -7,6 +7,7 @@ import { Lineage } from "../../core/storage/member/lineage-file.ts";
 import { Partitioner, Sessions } from "../../recipes/index.ts";
 import { readFailure } from "../../sim/explore/failure-file.ts";
 import { writeScenario } from "../../sim/index.ts";
+import { entryOffsets } from "../core/storage/disks.ts";
 import { canTakeOver } from "../interop/support/passwords.ts";
 import { RawClient } from "../interop/support/raw-client.ts";
 import { eventually, leaderFirst, startAll } from "../net/site.ts";
@@ -84,6 +85,22 @@ test("without lastCommitted, that member of 0.12.0 follows the old quorum", asyn
   expect(await (await sites[2].connect()).exists("/later")).toBeNull();
 });
 
+test("the file lastCommitted of 0.12.0 shows that a log has gone back, and a repair gives the rest up", async () => {
+  const [, , member] = await release.members("member-1", "member-2", "member-ahead");
+  // The member has crashed, so it has left no mark of its last txn.
+  fs.rmSync(member.path("data/version-2/reached.300000003"));
+  const data = (...args) => runVivarium(["data", ...args, member.file]);
+  expect(data("verify").status).toBe(0);
+  const log = member.path("log/version-2/log.300000001");
+  fs.truncateSync(log, entryOffsets(fs.readFileSync(log))[1]);
+  const missing = expect.stringContaining("ends with 0x300000001, but this server had committed 0x300000003");
+  expect(data("verify")).toMatchObject({ status: 1, stdout: missing });
+  await member.start();
+  await member.server.stop();
+  expect(member.log).toEqual(missing);
+  expect([data("repair", "--local", "--yes").status, data("verify").status]).toEqual([0, 0]);
+});
+
 test("a waiting member of 0.12.0 still knows the last transaction that it shares with the others", () => {
   expect(lineageOf("member-waiting", packZxid(3, 3)).openChoice).toEqual({
     kind: "fork",
@@ -98,7 +115,7 @@ test("the line `continues own` of 0.12.0 still shows that a later span continues
   expect(release.read("empty-member-in-sync/data/version-2/currentEpoch")).toBe("1");
   const lineage = lineageOf("empty-member-in-sync", ZXID_ZERO);
   expect(lineage.spans.map(({ from }) => from)).toEqual([packZxid(1, 0), packZxid(2, 0)]);
-  expect(lineage.isOwn(1)).toBe(true);
+  expect(lineage.beginsNewEnsemble(1, ZXID_ZERO)).toBe(false);
 });
 
 test("a Partitioner shares the items with the nodes of a member of 0.12.0, and respects its locks", async () => {

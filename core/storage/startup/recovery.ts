@@ -32,6 +32,7 @@ import { readHistory } from "./history-reading.ts";
 import { finishRewrite, hasRewriteNote } from "../rewrite/history-rewrite.ts";
 import { readSmallFile } from "../disk/small-file.ts";
 import { COMMIT_FILE, parseCommit } from "../member/commit-record.ts";
+import type { Commit } from "../member/commits.ts";
 import { findMarkers, removeMarkers, syncEarlierRemoval } from "../member/initialize-marker.ts";
 import { keptName, timeForKept } from "../disk/kept-files.ts";
 import { NEXT_TAIL } from "../rewrite/kept-tail.ts";
@@ -76,9 +77,20 @@ export interface Recovered {
 const UNSYNCED_LOGS_DROPPED = "with forceSync=no, a power loss left logs empty or behind a gap: starting without them";
 const ACLS_MISSING = "the snapshot and the logs lack the ACLs of some nodes, so those nodes admit no client";
 
-export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS, onTree?: OnTree): DiskJob<Recovered> {
+export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS): DiskJob<Recovered> {
   // The record comes first: `vivarium data` also reads the files of a running server, whose record and logs keep growing.
   const commit = parseCommit(yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE)));
+  return yield* recoverWith(io, config, commit, bugs);
+}
+
+/** For a caller that has read the record of the last `commit`. */
+export function* recoverWith(
+  io: DiskIo,
+  config: ServerConfig,
+  commit: Commit | undefined,
+  bugs: Bugs,
+  onTree?: OnTree,
+): DiskJob<Recovered> {
   const files = yield* cleanUp(io, config);
   const markers = yield* explain(UNUSABLE, findMarkers(io, files));
   const isMarked = markers.length > 0;
@@ -86,7 +98,7 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS,
   yield* checkStrayFiles(io, config, files, history, isMarked);
   const error = history instanceof StorageError ? history : yield* attempt(checkComplete(io, config, files, history));
   if (mayLackWrites(config) && (yield* dropUnsyncedLogs(io, config, files.logs, error ?? history)))
-    return yield* recover(io, config, bugs, onTree);
+    return yield* recoverWith(io, config, commit, bugs, onTree);
   if (history instanceof StorageError) throw history;
   if (error !== undefined) throw error;
   const { tree, loaded, incomplete, isEmpty } = history;

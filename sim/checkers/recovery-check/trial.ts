@@ -12,8 +12,8 @@ const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?
 const HISTORY_MARK = /\/(newestLog|reached)\./;
 /** A recovery of a small history takes a few dozen events. */
 const EVENTS_BEFORE_SECOND_CRASH = 60;
-/** A start begins with a read, after which a crash changes nothing. */
-const FIRST_READ_EVENTS = 2;
+/** A start begins with one read, or two on a standalone server, after which a crash changes nothing. */
+const EVENTS_OF_A_READ = 2;
 const EVENTS_MAX = 1_000_000;
 
 export interface Original<Server> {
@@ -69,9 +69,8 @@ export function tryRecovery<Server extends Actor>(original: Original<Server>, cr
   const mayEmpty = original.isStandalone && !host.disk.names().some((name) => HISTORY_MARK.test(name));
   const lostFile = files.length < (mayEmpty ? 2 : 1) ? undefined : pick(prng, files);
   if (lostFile !== undefined) host.disk.put(lostFile, undefined);
-  const first = start(
-    crash.again === "during" ? FIRST_READ_EVENTS + prng.below(EVENTS_BEFORE_SECOND_CRASH) : EVENTS_MAX,
-  );
+  const readEvents = EVENTS_OF_A_READ * (original.isStandalone ? 2 : 1);
+  const first = start(crash.again === "during" ? readEvents + prng.below(EVENTS_BEFORE_SECOND_CRASH) : EVENTS_MAX);
   if (crash.again !== undefined && host.running) {
     host.crash(crash.again === "during" ? "prefix" : "nothing", prng);
     lostPower = true;

@@ -6,10 +6,11 @@ import { sample } from "../../../support/size.ts";
 import { check, combinations, UNDETECTED } from "./enumeration.ts";
 
 const ALL = [...combinations()];
-/** The other tests of this folder have these rows. They need a reconfiguration, five voters, a mount, a removal, or a member that stops again. */
+/** The other tests of this folder have these rows. They need a reconfiguration, five voters, a mount, a removal, a leader that draws its identity late, or a member that stops again. */
 const ELSEWHERE = [
   "configDropped",
   "emptiedBesideOtherData",
+  "otherEnsemble",
   "pendingConfig",
   "leaderUnknown",
   "leaderConfigOlder",
