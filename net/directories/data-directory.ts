@@ -12,6 +12,7 @@ import { runJobWriting } from "../data/writing-host.ts";
 import {
   claimDirectory,
   claimDirectoryAgain,
+  flockOutcomeOf,
   isPresent,
   isSameDirectory,
   makeDirectories,
@@ -22,6 +23,7 @@ import {
 } from "../system/directories.ts";
 import { syncDirectoryLater, unlessGone } from "../host/disk-calls.ts";
 import type { HostFile } from "../host/inventory.ts";
+import type { FlockOutcome } from "../system/flock.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
 import { asStartError } from "../system/system-error.ts";
 import { readServerId } from "../config/server-id.ts";
@@ -64,10 +66,10 @@ export function openDirectories(config: ServeConfig): DataDirectories {
         volume: key === "dataDir" ? "data" : "log",
         name: () => path.basename(lockFiles[i] ?? ""),
         async write() {
-          await releaseDirectoryLater(lockFiles[i]!);
-          lockFiles[i] = await claimDirectoryAgain(config[key], config.where(key));
+          lockFiles[i] = await claimDirectoryAgain(lockFiles[i]!, config.where(key));
         },
       });
+      warnings.push(...flockWarnings(config.where(key), flockOutcomeOf(lockFiles[i]!)));
       warnings.push(...directorySyncWarnings(config, key));
     }
     // A seed may have begun and died before the locks were taken.
@@ -165,6 +167,12 @@ function isAbsent(file: string): boolean {
   } catch {
     return false;
   }
+}
+
+export function flockWarnings(where: string, outcome: FlockOutcome | undefined): string[] {
+  if (typeof outcome !== "object") return [];
+  const risk = "a server in another container could start on this directory, and writes would be lost";
+  return [printable(`${where}: the lock holds only within this container (${outcome.unavailable}); ${risk}`)];
 }
 
 function directorySyncWarnings(config: ServeConfig, key: "dataDir" | "dataLogDir"): string[] {

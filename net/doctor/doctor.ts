@@ -11,9 +11,16 @@ import { Findings } from "../config/findings.ts";
 import type { Finding } from "../config/findings.ts";
 import { readTextFile } from "../system/read-file.ts";
 import type { Environment } from "../config/system-properties.ts";
-import { checkSeedFinished, checkServerId, dataFiles, prepareDirectory } from "../directories/data-directory.ts";
+import {
+  checkSeedFinished,
+  checkServerId,
+  dataFiles,
+  flockWarnings,
+  prepareDirectory,
+} from "../directories/data-directory.ts";
 import { hasNoDataFiles, initializeWarnings } from "../directories/no-data.ts";
 import { isWritableDirectory } from "../system/directories.ts";
+import { probeFlock } from "../system/flock.ts";
 import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
 import { describeBindError, listenersOf } from "../server/listeners.ts";
@@ -79,6 +86,7 @@ async function checkData(config: ServeConfig, kind: ServerKind, findings: Findin
     else findings.attempt(() => prepareDirectory(config[key], where, false));
     // The lock file goes beside version-2.
     checkCreatableIn(config[key], where, findings);
+    for (const warning of flockWarnings(where, probeFlock(config[key]))) findings.add("warning", warning);
     const risk = whyVolatile(config[key]);
     if (risk !== undefined) findings.add("warning", `${where}: ${risk}`);
   }

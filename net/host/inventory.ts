@@ -315,7 +315,7 @@ export class Inventory {
     return state === "own" ? [] : [{ directory, state }];
   }
 
-  /** A server in another container takes this one for dead, and exchanges the lock for its own. */
+  /** A server that does not see the flock, as on another machine, takes this one for dead, and exchanges the lock for its own. */
   async #inspectHostFiles(): Promise<InspectedFile[]> {
     const files = await Promise.all(
       Array.from(this.#hostFiles, async ([own, seen]): Promise<InspectedFile> => {

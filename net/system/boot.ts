@@ -47,8 +47,8 @@ export function stateOfLock(lock: string, pid: number, ownFd: number): "held" | 
   return mtimeMs < earliestTimeOfBoot(pid, ownFd) - FILE_TIME_SLACK_MS ? "stale" : "unknown";
 }
 
-/** True if `ownFd` is known to be this process's only descriptor of `lock`. It does not touch the lock's volume. */
-export function isOnlyHolder(lock: string, ownFd: number): boolean {
+/** True if this process is known to have no descriptor of `lock` but `ownFd`. It does not touch the lock's volume. */
+export function isOnlyHolder(lock: string, ownFd?: number): boolean {
   const open = bootId() === "" ? undefined : orUndefined(() => openFilesOf("self", ownFd));
   return open !== undefined && !includesLock(open, lock);
 }

@@ -4,6 +4,8 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { bootId, isOnlyHolder, stateOfLock } from "./boot.ts";
 import { modeOfDirectory } from "./data-access.ts";
+import type { FlockOutcome } from "./flock.ts";
+import { flock, flockLater, hasContainers, probeFlock } from "./flock.ts";
 import { flagsForSync, lacksDirectorySync } from "./platform.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 import { describeSystemError, isSystemError } from "./system-error.ts";
@@ -95,8 +97,65 @@ export function prepareDirectory(directory: string, where: string): void {
 /** The descriptor of each claim that is kept open. */
 const openClaims = new Map<string, number>();
 
+/** A directory that was opened for its flock. */
+interface Flocked {
+  readonly fd: number;
+  readonly directoryId: string;
+  readonly outcome: FlockOutcome;
+}
+
+/** By claim. */
+const flocked = new Map<string, Flocked>();
+
+const UNSEEN_HOLDER = "another process, which may run in another container";
+
 /**
- * Locks a directory with a claim: a file named after the process's id and start time (ids are reused), and after
+ * Locks a directory in two ways. A {@link flock} keeps out the processes of every container on this machine. A claim
+ * names the holder, and is all that 0.12.0 knows, or that there is where flock is not available.
+ *
+ * Returns the claim's file, for {@link releaseDirectory}; throws {@link StartError}.
+ */
+export function claimDirectory(
+  directory: string,
+  where: string,
+  advice = "stop it or choose another directory",
+): string {
+  let fd: number | undefined;
+  try {
+    const directoryId = directoryIdOf(directory);
+    if (!hasContainers()) return addClaim(directory, directoryId, where, advice);
+    fd = fs.openSync(directory, "r");
+    // It comes first, because the claim of a holder in another container would be removed as that of a dead process.
+    const outcome = flock(fd, () => visibleHolderOf(directory) !== undefined);
+    if (outcome === "busy") {
+      const pid = visibleHolderOf(directory);
+      const other = pid === undefined ? UNSEEN_HOLDER : `process ${pid}`;
+      refuse(`${where}: ${directory} is in use by ${pid === process.pid ? "this process" : `${other}; ${advice}`}`);
+    }
+    const claim = addClaim(directory, directoryId, where, advice);
+    closeQuietly(takeFlocked(claim));
+    flocked.set(claim, { fd, directoryId, outcome });
+    return claim;
+  } catch (error) {
+    closeQuietly(fd);
+    throw unusableDirectory(directory, where, error);
+  }
+}
+
+/** What taking the flock for `claim` has resulted in. Undefined where there are no containers. */
+export function flockOutcomeOf(claim: string): FlockOutcome | undefined {
+  return flocked.get(claim)?.outcome;
+}
+
+/** Forgets the flock of a claim, and returns its descriptor. */
+function takeFlocked(claim: string): number | undefined {
+  const fd = flocked.get(claim)?.fd;
+  flocked.delete(claim);
+  return fd;
+}
+
+/**
+ * Adds a claim: a file named after the process's id and start time (ids are reused), and after
  * the directory's identity (a backup may contain the claim of a live process).
  *
  * A process creates its own claim first, and then looks for others. Two that start at once see each other, so both may
@@ -105,17 +164,11 @@ const openClaims = new Map<string, number>();
  * cannot, because earlier releases must recognise it.
  *
  * Processes in other containers or on other machines are invisible and count as dead. Without /proc the start time is
- * unknown, so a process that got a dead server's id counts as that server. Returns the claim's file, for
- * {@link releaseDirectory}; throws {@link StartError}.
+ * unknown, so a process that got a dead server's id counts as that server.
  */
-export function claimDirectory(
-  directory: string,
-  where: string,
-  advice = "stop it or choose another directory",
-): string {
+function addClaim(directory: string, directoryId: string, where: string, advice: string): string {
   let claim: string | undefined;
   try {
-    const directoryId = directoryIdOf(directory);
     const own = `${ownPrefix()}${directoryId}.lock`;
     const refuseUnlessStale = (name: string, pid: number, ownFd: number): void => {
       const file = path.join(directory, name);
@@ -143,18 +196,22 @@ export function claimDirectory(
     return claim;
   } catch (error) {
     if (claim !== undefined) releaseDirectory(claim);
-    throw unusableDirectory(directory, where, error);
+    throw error;
   }
 }
 
 /**
  * As {@link claimDirectory}, for a running server whose claim was removed. It does not block. The server's last inspection
- * has shown no claim of another process, so any such claim is new, and counts as held.
+ * has shown no claim of another process, so any such claim is new, and counts as held. If this fails,
+ * `previous` is still the claim to release.
  */
-export async function claimDirectoryAgain(directory: string, where: string): Promise<string> {
+export async function claimDirectoryAgain(previous: string, where: string): Promise<string> {
+  const directory = path.dirname(previous);
   let claim: string | undefined;
   try {
+    await removeClaimLater(previous);
     const { dev, ino } = await fs.promises.stat(directory, { bigint: true });
+    await renewFlock(previous, `${dev}-${ino}`, where);
     const own = `${ownPrefix()}${dev}-${ino}.lock`;
     const fd = await openClaimLater(path.join(directory, own));
     if (fd === undefined)
@@ -172,11 +229,29 @@ export async function claimDirectoryAgain(directory: string, where: string): Pro
     if (boot === "") await closeClaimLater(claim);
     // On a full disk the claim stays empty, and locks all the same.
     else await promisify(fs.writeFile)(fd, boot, { flush: true }).catch(() => {});
+    const held = flocked.get(previous);
+    flocked.delete(previous);
+    if (held !== undefined) flocked.set(claim, held);
     return claim;
   } catch (error) {
-    if (claim !== undefined) await releaseDirectoryLater(claim);
+    if (claim !== undefined) await removeClaimLater(claim);
     throw unusableDirectory(directory, where, error);
   }
+}
+
+/** Keeps the flock without a gap, unless another directory has taken the name. */
+async function renewFlock(claim: string, directoryId: string, where: string): Promise<void> {
+  if (!hasContainers() || flocked.get(claim)?.directoryId === directoryId) return;
+  // Some network file systems give the same directory a new number, and the old lock would refuse the new one.
+  await closeLater(takeFlocked(claim));
+  const directory = path.dirname(claim);
+  const fd = await promisify(fs.open)(directory, "r");
+  const outcome = await flockLater(fd);
+  if (outcome === "busy") {
+    await closeLater(fd);
+    refuse(`${where}: ${directory} is in use by ${UNSEEN_HOLDER}; stop that server`);
+  }
+  flocked.set(claim, { fd, directoryId, outcome });
 }
 
 /** A directory that was moved away and back has this server's earlier claim. Undefined if another server may hold it. */
@@ -197,16 +272,25 @@ function ownPrefix(): string {
   return `.vivarium.${process.pid}.${startTimeOf(process.pid) ?? 0}.`;
 }
 
-/** Whether a process that seems alive has a claim. Only reads, and is false if that fails. */
+/** Whether a process that seems alive has the directory. Writes nothing, and is false if it cannot tell. */
 export function isLocked(directory: string): boolean {
+  return visibleHolderOf(directory) !== undefined || probeFlock(directory) === "busy";
+}
+
+/** The id of a process in this container that has a claim, and seems alive. */
+function visibleHolderOf(directory: string): number | undefined {
   try {
-    return fs.readdirSync(directory).some((name) => {
+    for (const name of fs.readdirSync(directory)) {
       const [, pid, start, directoryId] = LOCK_FILE.exec(name) ?? [];
-      return pid !== undefined && directoryId === directoryIdOf(directory) && isAlive(Number(pid), Number(start));
-    });
+      if (pid === undefined || directoryId !== directoryIdOf(directory) || !isAlive(Number(pid), Number(start)))
+        continue;
+      // Containers that start together give their processes the same id and start time.
+      if (Number(pid) !== process.pid || !isOnlyHolder(path.join(directory, name))) return Number(pid);
+    }
   } catch {
-    return false;
+    // The holder stays unknown.
   }
+  return undefined;
 }
 
 /** Takes over an existing file unless `check` throws. It is opened first, so that two threads see each other. */
@@ -239,6 +323,10 @@ function recordBoot(fd: number, boot: string): void {
 function closeClaim(claim: string): void {
   const fd = openClaims.get(claim);
   openClaims.delete(claim);
+  closeQuietly(fd);
+}
+
+function closeQuietly(fd: number | undefined): void {
   try {
     if (fd !== undefined) fs.closeSync(fd);
   } catch {
@@ -255,7 +343,7 @@ function removeFile(file: string): void {
   }
 }
 
-/** Removes the lock file that {@link claimDirectory} returned. */
+/** Ends the lock whose claim {@link claimDirectory} returned. */
 export function releaseDirectory(claim: string): void {
   try {
     fs.rmSync(claim, { force: true });
@@ -263,10 +351,17 @@ export function releaseDirectory(claim: string): void {
     // The file system may have become read-only. The next server sees that this process is gone.
   }
   closeClaim(claim);
+  closeQuietly(takeFlocked(claim));
 }
 
 /** As {@link releaseDirectory}, without blocking. Never rejects. */
 export async function releaseDirectoryLater(claim: string): Promise<void> {
+  const fd = takeFlocked(claim);
+  await removeClaimLater(claim);
+  await closeLater(fd);
+}
+
+async function removeClaimLater(claim: string): Promise<void> {
   const fd = openClaims.get(claim);
   await fs.promises.unlink(claim).catch(() => {});
   // Another server of this process may have taken the name already.
@@ -276,6 +371,10 @@ export async function releaseDirectoryLater(claim: string): Promise<void> {
 async function closeClaimLater(claim: string): Promise<void> {
   const fd = openClaims.get(claim);
   openClaims.delete(claim);
+  await closeLater(fd);
+}
+
+async function closeLater(fd: number | undefined): Promise<void> {
   if (fd !== undefined) await promisify(fs.close)(fd).catch(() => {});
 }
 

@@ -2,7 +2,7 @@
  * What not every platform or file system has. A test that needs one of these asks for it here, and never for the name
  * of the platform. In .ci/run on Linux with ext4 a missing feature is an error, so that no test is left out there unnoticed.
  */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -12,6 +12,14 @@ import type { TestAPI } from "vitest";
 const [EXT4, XFS] = [0xef53, 0x58465342];
 const isLinuxOn = (...types: number[]): boolean =>
   process.platform === "linux" && types.includes(fs.statfsSync(os.tmpdir()).type);
+
+/** The start of a command that runs in the feature "namespaces". Its processes end with it. */
+export const CONTAINER: string[] = "unshare --map-root-user --net --pid --fork --kill-child --mount-proc".split(" ");
+const succeeds = (...[program, ...args]: string[]): boolean => spawnSync(program, args).status === 0;
+
+/** Whether no process holds a flock on the directory. As for a server, the program need not be on the PATH. */
+export const canFlock = (directory: string): boolean =>
+  spawnSync("flock", ["-n", directory, "true"], { env: { PATH: `/usr/bin:/bin:${process.env["PATH"]}` } }).status === 0;
 
 /** Each probe gets an empty temporary directory. One that throws counts as false. */
 const PROBES = {
@@ -49,6 +57,11 @@ const PROBES = {
   "a POSIX shell": () => process.platform !== "win32" && execFileSync("sh", ["-c", "echo yes"]).length > 0,
   /** Slim images have none, and that of BusyBox lacks options. */
   ps: () => execFileSync("ps", ["-A", "-o", "lstart="], { stdio: "pipe" }).length > 0,
+  /** The program with which a server locks its directories against other containers. */
+  flock: (directory) => process.platform === "linux" && canFlock(directory),
+  /** Mounts, process ids and a network of its own for a process, as in a container. */
+  namespaces: () =>
+    process.platform === "linux" && succeeds(...CONTAINER, "mount", "--bind", "/etc/fstab", "/etc/fstab"),
   /** Signals that a process can catch, SIGSTOP, and process groups. */
   "POSIX signals": () => process.platform !== "win32",
 } satisfies Record<string, (directory: string) => boolean>;

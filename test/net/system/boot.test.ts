@@ -8,6 +8,7 @@ import { claimDirectory, releaseDirectory } from "../../../net/system/directorie
 import { BootMarker } from "../../../net/data/power-loss.ts";
 import { testWith } from "../../support/features.ts";
 import { failCalls } from "../failing-calls.ts";
+import { replaceFlock } from "./replace-flock.ts";
 import { Site } from "../site.ts";
 import { startErrorOf } from "../start-error.ts";
 
@@ -96,8 +97,9 @@ test("a lock holds although the disk is too full for its content", () => {
   expect(() => claim(site)).toThrow("is in use by this process");
 });
 
-test("a removed lock can be claimed again, and one release closes both", () => {
+test("without flock, a removed lock can be claimed again, and one release closes both", () => {
   const site = new Site();
+  replaceFlock("exit 71");
   let open = 0;
   failCalls(site.root, (call) => void (open += Number(call === "open") - Number(call === "close")));
   fs.rmSync(claim(site));
