@@ -3,6 +3,7 @@ import path from "node:path";
 import { Option } from "commander";
 import type { Command } from "commander";
 import { linkTo } from "../core/base/manual.ts";
+import { checkMounts } from "../net/config/missing-mounts.ts";
 import { claimDirectory, prepareDirectory, releaseDirectory } from "../net/system/directories.ts";
 import { standardOutput } from "../net/logging/logger.ts";
 import { killCommand } from "../net/system/platform.ts";
@@ -60,6 +61,7 @@ async function runEnsemble(options: EnsembleOptions): Promise<number> {
   const dataDir = path.resolve(options.dataDir);
   let lock: string | undefined;
   try {
+    checkMounts({ dataDir, dataLogDir: dataDir, where: () => "--data-dir" });
     prepareDirectory(dataDir, "--data-dir");
     // Lock the directory before writing to it, or an ensemble that already runs here would restart with the new ports.
     lock = claimDirectory(dataDir, "--data-dir");

@@ -5,6 +5,7 @@ import { Findings } from "./config/findings.ts";
 import { readServerId } from "./config/server-id.ts";
 import { closeToOthers } from "./directories/close-to-others.ts";
 import { openDirectories } from "./directories/data-directory.ts";
+import { checkMounts } from "./config/missing-mounts.ts";
 import { logMissingData } from "./directories/no-data.ts";
 import { volumeWarnings } from "./directories/volume-size.ts";
 import type { Halt } from "./host/host.ts";
@@ -40,6 +41,8 @@ export async function startConfigured(serve: ServeConfig, facts: Facts, newPeer?
   logIdentity(serve, facts);
   for (const note of serve.notes) facts.log("info", note);
   for (const warning of serve.warnings) facts.log("warn", warning);
+  // Before the audit log, which may be on the same disk.
+  checkMounts(serve);
   const ports = await portsOf(serve, facts.log.bind(facts));
   const audit =
     serve.audit &&

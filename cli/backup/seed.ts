@@ -9,6 +9,7 @@ import { occupiedDirectories, seed, volumesOf } from "../../net/backup/seed.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readConfigFile } from "../../net/config/file.ts";
 import { dataFiles } from "../../net/directories/data-directory.ts";
+import { checkMounts } from "../../net/config/missing-mounts.ts";
 import type { Damage } from "../../net/data/read-files.ts";
 import { kindOfFile } from "../../net/data/read-files.ts";
 import { claimDirectory, prepareDirectory, releaseDirectory } from "../../net/system/directories.ts";
@@ -28,6 +29,7 @@ export async function seedServer(file: string, source: string, options: SeedOpti
   if (!statOf(file).isFile() || kindOfFile(file) !== undefined)
     refuse(`${file} is not a zoo.cfg; name the server's zoo.cfg, and then the backup`);
   const config = readConfigFile(file, { env: process.env });
+  checkMounts(config);
   const backup = read(source, options, config);
   if ("damage" in backup)
     throw new StartError(

@@ -7,6 +7,7 @@ import type { ServeConfig } from "../../net/config/file.ts";
 import { configFromSettings, readConfigFile } from "../../net/config/file.ts";
 import { hasEpochs, historyOf } from "../../net/data/dry-runs.ts";
 import { kindOfFile } from "../../net/data/read-files.ts";
+import { checkMounts } from "../../net/config/missing-mounts.ts";
 import { ExitCode, StartError } from "../../net/system/start-error.ts";
 import { RECORD_BYTES_MAX } from "./inspect.ts";
 import { formatComplaint } from "../../core/base/printable.ts";
@@ -68,9 +69,9 @@ export function isDataDirectory(directory: string): boolean {
 function requireDataDirectories(config: ServeConfig, needed: Needed): ServeConfig {
   const directories = needed === "logs" ? [config.dataLogDir] : [config.dataDir, config.dataLogDir];
   const missing = directories.find((directory) => !isDataDirectory(directory));
-  return missing === undefined
-    ? config
-    : refuse(`${missing} is not a data directory: it has no version-2. First check that its volume is mounted`);
+  if (missing === undefined) return config;
+  checkMounts(config);
+  return refuse(`${missing} is not a data directory: it has no version-2. First check that its volume is mounted`);
 }
 
 export function statOf(file: string): fs.Stats {

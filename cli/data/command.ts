@@ -5,6 +5,7 @@ import { QuorumConfig } from "../../core/quorum/config.ts";
 import { EMPTY_COPY, parseCopy } from "../../core/server/loss-request.ts";
 import { RETAINED_MIN } from "../../core/storage/rewrite/purge.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
+import { checkMounts } from "../../net/config/missing-mounts.ts";
 import { acceptLoss, previewLoss } from "./accept-loss.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { configOf, refuse, run, statOf } from "./arguments.ts";
@@ -198,6 +199,7 @@ export function register(command: Command): void {
             logDir === undefined && statOf(server).isFile() ? {} : { logDir: logDir ?? server },
             dryRun ? "logs" : "both volumes",
           );
+          if (!dryRun) checkMounts(config);
           if (config.server.ensemble === undefined)
             refuse(`${server} is not of a member of an ensemble; for a single server, use "vivarium data repair"`);
           return (dryRun ? previewLoss : acceptLoss)(config, named);

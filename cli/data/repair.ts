@@ -13,6 +13,7 @@ import { pathOf, startConfig } from "../../net/data/read-only-host.ts";
 import type { SalvagePlan } from "../../net/data/dry-runs.ts";
 import { historyOf, planSalvage, predictStart, recoveryOf } from "../../net/data/dry-runs.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
+import { checkMounts } from "../../net/config/missing-mounts.ts";
 import { hasNoDataFiles } from "../../net/directories/no-data.ts";
 import { claimDirectory, releaseDirectory } from "../../net/system/directories.ts";
 import { confirm } from "./confirm.ts";
@@ -29,6 +30,7 @@ const LOST_SHOWN_MAX = 10;
 /** Returns whether the server can be started now. */
 export async function repair(config: ServeConfig, hasPeers: boolean, options: RepairOptions): Promise<boolean> {
   outliveOutput();
+  checkMounts(config);
   const locks: string[] = [];
   try {
     for (const directory of new Set([config.dataDir, config.dataLogDir]))

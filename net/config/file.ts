@@ -25,6 +25,7 @@ import { ENSEMBLES_ONLY } from "./rows.ts";
 import { CLIENT_TLS, missingTrust, QUORUM_TLS } from "./rows.ts";
 import type { ConfigDraft } from "./rows.ts";
 import { describeServer } from "../monitoring/description.ts";
+import { checkMounts } from "./missing-mounts.ts";
 import { readMembership } from "./ensemble.ts";
 import type { ConfigSource, QuorumPorts, Membership } from "./ensemble.ts";
 import { parseProperties } from "./properties.ts";
@@ -110,6 +111,8 @@ export function readConfigFile(file: string, options: ReadOptions = {}): ServeCo
 export function parseConfig(text: string, name: string, file?: string, options: ReadOptions = {}): ServeConfig {
   const findings = new Findings();
   const config = inspectConfig(text, { ...options, name, file }, findings);
+  // A missing disk explains a missing file, such as a member's myid.
+  if (config !== undefined && findings.caught.length > 0) checkMounts(config);
   findings.throwErrors(options.strict ?? false);
   return config!;
 }

@@ -3,15 +3,17 @@ import fs from "node:fs";
 import path from "node:path";
 import { isUtf16 } from "../system/decode.ts";
 import { isWritableDirectory } from "../system/directories.ts";
+import { parseMountInfo, readMountInfo } from "../system/mount-table.ts";
 
 const RISK = "so a restart would bring back the members from before a reconfig, which can cost the quorum";
 
 /** Undefined if it can. `mounts` is the text of Linux's mountinfo. */
-export function whyNotRewritable(file: string, mounts: string = readMounts()): string | undefined {
+export function whyNotRewritable(file: string, mounts: string = readMountInfo()): string | undefined {
   const directory = path.dirname(file);
   const remedy = `keep ${path.basename(file)} in a writable directory that outlasts a restart`;
   if (!isWritableDirectory(directory)) return `this user cannot write to ${directory}, ${RISK}; ${remedy}`;
-  if (mountPointsIn(mounts).includes(path.join(fs.realpathSync(directory), path.basename(file))))
+  const real = path.join(fs.realpathSync(directory), path.basename(file));
+  if (parseMountInfo(mounts).some(({ point }) => point === real))
     return `${file} is mounted on its own and cannot be replaced, ${RISK}; ${remedy}, and mount that`;
   return undefined;
 }
@@ -21,18 +23,4 @@ export function whyGarbled(file: string): string | undefined {
   // Reading a pipe again would block.
   if (!fs.statSync(file).isFile() || !isUtf16(fs.readFileSync(file))) return undefined;
   return `the server rewrites ${file}, and would damage it because it is in UTF-16; save it as UTF-8`;
-}
-
-function readMounts(): string {
-  try {
-    return fs.readFileSync("/proc/self/mountinfo", "utf8");
-  } catch {
-    return "";
-  }
-}
-
-/** The fifth field of each line, in which blanks and backslashes are octal escapes. */
-function mountPointsIn(mounts: string): (string | undefined)[] {
-  const unescape = (_: string, octal: string): string => String.fromCharCode(parseInt(octal, 8));
-  return mounts.split("\n").map((line) => line.split(" ")[4]?.replaceAll(/\\([0-7]{3})/g, unescape));
 }

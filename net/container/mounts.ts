@@ -2,6 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { FILE_NAMES } from "../../core/storage/startup/stray-files.ts";
+import { parseMountInfo, readMountInfo } from "../system/mount-table.ts";
 
 /** A container's file system. */
 export interface FileSystem {
@@ -19,8 +20,7 @@ const IMAGE_VOLUMES = ["/data", "/datalog", "/logs"];
 const GENERAL = ["/var", "/var/lib"];
 
 export function ownFileSystem(): FileSystem {
-  const file = "/proc/self/mountinfo";
-  return { root: "/", mounts: fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "" };
+  return { root: "/", mounts: readMountInfo() };
 }
 
 export function isWithin(file: string, directory: string): boolean {
@@ -36,10 +36,9 @@ export class Mounts {
 
   constructor({ root, mounts }: FileSystem) {
     this.#root = root;
-    const rows = mounts.split("\n").flatMap((line) => {
-      const [source = "", target = "/"] = line.split(" ").slice(3, 5).map(unescaped);
-      return target === "/" ? [] : [{ target, isAnonymous: ANONYMOUS.test(source) }];
-    });
+    const rows = parseMountInfo(mounts).flatMap(({ root: source, point: target }) =>
+      target === "/" ? [] : [{ target, isAnonymous: ANONYMOUS.test(source) }],
+    );
     const targets = (chosen: typeof rows): string[] => chosen.map(({ target }) => target);
     this.#named = targets(rows.filter(({ target, isAnonymous }) => !isAnonymous && !GENERAL.includes(target)));
     this.#all = targets(rows.filter(({ target, isAnonymous }) => !isAnonymous || !IMAGE_VOLUMES.includes(target)));
@@ -104,9 +103,4 @@ export class Mounts {
       return path.join(this.#resolved(parent), path.basename(file));
     }
   }
-}
-
-/** mountinfo writes a space as `\040`. */
-function unescaped(field: string): string {
-  return field.replaceAll(/\\([0-7]{3})/g, (_, code: string) => String.fromCodePoint(Number.parseInt(code, 8)));
 }

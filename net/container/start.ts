@@ -5,6 +5,7 @@ import { readConfigFile } from "../config/file.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { Findings } from "../config/findings.ts";
 import type { Environment } from "../config/system-properties.ts";
+import { checkMounts } from "../config/missing-mounts.ts";
 import { makeDirectories, REASONS, syncDirectory } from "../system/directories.ts";
 import { ExitCode, StartError } from "../system/start-error.ts";
 import { asDraft, configFileOf, planStart } from "./plan.ts";
@@ -22,6 +23,7 @@ export function writeDraft(env: Environment, program: string | undefined): void 
     if (text !== undefined) write(file, asDraft(lacksPort ? `${text}clientPort=2181\n` : text));
     // A default, or the placeholder of a chart, would outlast the id that a shell command sets.
     const isFinal = program === "vivarium" || (settings.id?.variable === "ZOO_MY_ID" && !program?.endsWith("sh"));
+    checkMountsOf(directories);
     const mayWrite = !isImageRoot(env) || trusted.includes(directories[0]!);
     if (id !== undefined && settings.id !== undefined && isFinal && mayWrite)
       write(path.join(directories[0]!, "myid"), `${id}\n`);
@@ -32,6 +34,7 @@ export function writeDraft(env: Environment, program: string | undefined): void 
 export function prepareServer(file: string, env: Environment, strict: boolean | undefined): ServeConfig {
   const findings = new Findings();
   const { settings, text, directories, trusted, id, configPaths } = planStart(file, env, findings);
+  checkMountsOf(directories);
   findings.throwErrors(false);
   for (const directory of directories) checkAccess(directory);
   const writeId = (): void => {
@@ -64,12 +67,19 @@ export function prepareUser(
   files: readonly string[] = [],
 ): void {
   if (!isImageRoot(env)) return;
+  checkMountsOf(directories);
   for (const directory of trusted) {
     // The server reports a directory that cannot be made.
     new Findings().attempt(() => explaining(directory, () => makeDirectories(directory)));
   }
   leaveRoot([...trusted, ...files, env["ZOO_LOG_DIR"] || "/logs"]);
   for (const directory of directories) checkAccess(directory, true);
+}
+
+/** The first of `directories` is dataDir, and the last is dataLogDir. */
+function checkMountsOf(directories: readonly string[]): void {
+  if (directories.length > 0)
+    checkMounts({ dataDir: directories[0]!, dataLogDir: directories.at(-1)!, where: (key) => key });
 }
 
 function isImageRoot(env: Environment): boolean {

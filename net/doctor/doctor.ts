@@ -18,6 +18,7 @@ import {
   flockWarnings,
   prepareDirectory,
 } from "../directories/data-directory.ts";
+import { mountProblems } from "../config/missing-mounts.ts";
 import { hasNoDataFiles, initializeWarnings } from "../directories/no-data.ts";
 import { isWritableDirectory } from "../system/directories.ts";
 import { probeFlock } from "../system/flock.ts";
@@ -74,6 +75,10 @@ function kindOf({ ensemble }: ServeConfig, { caught }: Findings): ServerKind {
 }
 
 async function checkData(config: ServeConfig, kind: ServerKind, findings: Findings): Promise<void> {
+  const unmounted = mountProblems(config);
+  for (const problem of unmounted) findings.add("error", problem);
+  // Any other finding would be about the wrong disk.
+  if (unmounted.length > 0) return;
   const [snapshots, logs] = [path.join(config.dataDir, "version-2"), path.join(config.dataLogDir, "version-2")];
   for (const key of snapshots === logs ? (["dataDir"] as const) : (["dataLogDir", "dataDir"] as const)) {
     const [directory, where] = [path.join(config[key], "version-2"), config.where(key)];
