@@ -11,9 +11,17 @@ import { Findings } from "../config/findings.ts";
 import type { Finding } from "../config/findings.ts";
 import { readTextFile } from "../system/read-file.ts";
 import type { Environment } from "../config/system-properties.ts";
-import { checkSeedFinished, checkServerId, dataFiles, prepareDirectory } from "../directories/data-directory.ts";
+import {
+  checkSeedFinished,
+  checkServerId,
+  dataFiles,
+  flockWarnings,
+  prepareDirectory,
+} from "../directories/data-directory.ts";
+import { mountProblems } from "../config/missing-mounts.ts";
 import { hasNoDataFiles, initializeWarnings } from "../directories/no-data.ts";
 import { isWritableDirectory } from "../system/directories.ts";
+import { probeFlock } from "../system/flock.ts";
 import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
 import { describeBindError, listenersOf } from "../server/listeners.ts";
@@ -67,6 +75,10 @@ function kindOf({ ensemble }: ServeConfig, { caught }: Findings): ServerKind {
 }
 
 async function checkData(config: ServeConfig, kind: ServerKind, findings: Findings): Promise<void> {
+  const unmounted = mountProblems(config);
+  for (const problem of unmounted) findings.add("error", problem);
+  // Any other finding would be about the wrong disk.
+  if (unmounted.length > 0) return;
   const [snapshots, logs] = [path.join(config.dataDir, "version-2"), path.join(config.dataLogDir, "version-2")];
   for (const key of snapshots === logs ? (["dataDir"] as const) : (["dataLogDir", "dataDir"] as const)) {
     const [directory, where] = [path.join(config[key], "version-2"), config.where(key)];
@@ -79,6 +91,7 @@ async function checkData(config: ServeConfig, kind: ServerKind, findings: Findin
     else findings.attempt(() => prepareDirectory(config[key], where, false));
     // The lock file goes beside version-2.
     checkCreatableIn(config[key], where, findings);
+    for (const warning of flockWarnings(where, probeFlock(config[key]))) findings.add("warning", warning);
     const risk = whyVolatile(config[key]);
     if (risk !== undefined) findings.add("warning", `${where}: ${risk}`);
   }
