@@ -25,7 +25,6 @@ const LOG = /^(data|log)\/version-2\/log\.[0-9a-f]+$/;
 const EPOCH = /^data\/version-2\/(accepted|current)Epoch$/;
 const SET_ASIDE = /^(data|log)\/(set-aside\.[^/]+)\//;
 const KEPT = /(?<=\/version-2\/)((?:damaged|truncated|replaced)-\d+)-/;
-const NAMES = { history: [SNAPSHOT, LOG], apache: [SNAPSHOT, LOG, EPOCH], logs: [LOG] };
 
 /** The files that a server reads when it starts. */
 export function currentFiles(disk: Disk): Files {
@@ -110,7 +109,10 @@ export class FileReader {
   /** The files of one part of a backup. A `snapshot` has the whole history, as one from the AdminServer does. */
   partOf(backup: Files, part: BackupPart): Files {
     if (part === "directory") return backup;
-    if (part !== "snapshot") return backup.filter(([name]) => NAMES[part].some((pattern) => pattern.test(name)));
+    if (part === "logs") return backup.filter(([name]) => LOG.test(name));
+    const history = backup.filter(([name]) => SNAPSHOT.test(name) || LOG.test(name));
+    if (part === "history") return history;
+    if (part === "apache") return [...history, ...backup.filter(([name]) => EPOCH.test(name))];
     const recovered = this.recover(backup);
     if (recovered instanceof StorageError) return [];
     const writer = new SnapshotWriter(recovered.tree, [...recovered.sessions], recovered.lastZxid, this.#config);
