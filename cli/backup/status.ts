@@ -40,11 +40,13 @@ export function fieldsOf(backup: BackupFile): Record<string, unknown> {
 }
 
 export async function describe(subject: string, backup: Backup): Promise<void> {
-  const { zxid, image, isExact, closed } = backup;
+  const { zxid, image, isExact, closed, lacksCommit } = backup;
   const time = timeOf(backup);
   const newest = time === null ? "" : `, newest data from ${time}`;
   await say(`${subject}: ${image.tree.nodeCount} nodes at zxid ${hex(zxid)}${newest}`);
   if (isExact === false) await say(FUZZY);
+  if (lacksCommit !== undefined)
+    await say(`Warning: its server had committed later writes, up to ${hex(lacksCommit)}, which these logs lack.`);
   for (const path of closed)
     await say(`Warning: it lacks the ACL of ${path}, so after a seed or a restore that node admits no client.`);
   if (closed.length > 0)

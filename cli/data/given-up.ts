@@ -3,6 +3,7 @@
  * known, and zxids are comparable only within one history, so the text says where the list is uncertain.
  */
 import fs from "node:fs";
+import { cite } from "../../core/base/manual.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { epochOf, ZXID_ZERO } from "../../core/base/zxid.ts";
 import { TXN_HEADER_BYTES } from "../../core/protocol/txns.ts";
@@ -12,6 +13,8 @@ import { DamageError } from "../../core/storage/disk/damage.ts";
 import { StorageError } from "../../core/storage/disk/disk-runner.ts";
 import { fileIn, LOG_DIRECTORY, logsFrom, logsIn, REWRITE_NOTE } from "../../core/storage/disk/files.ts";
 import type { LogFile } from "../../core/storage/disk/files.ts";
+import { readCommit } from "../../core/storage/member/commit-record.ts";
+import { hasCommit } from "../../core/storage/member/evidence.ts";
 import { Lineage } from "../../core/storage/member/lineage-file.ts";
 import { lastTxnAt } from "../../core/storage/member/lineage.ts";
 import { UnfinishedRepair } from "../../core/storage/rewrite/repair-files.ts";
@@ -41,6 +44,7 @@ interface Writes {
 }
 
 export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined): Generator<string> {
+  const commit = runJobReadOnly(config, readCommit);
   const logs = logsOf(config);
   const lineage = new Lineage();
   const failure = runJobReadOnly(config, (io) => lineage.load(io, { lastZxid: ZXID_ZERO }));
@@ -90,6 +94,9 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
     yield* damage;
   } else
     yield `${config.dataLogDir} holds no log, so the writes cannot be listed. A seeded member has none. If this member's dataLogDir is another directory, name it with --log-dir.`;
+  const isLacking = !(commit instanceof StorageError) && commit !== undefined && commit.zxid > Math.max(last, after);
+  if (isLacking && logs.length > 0 && hasCommit(lineage.spans, commit.zxid, commit))
+    yield `This member had committed writes up to ${hex(commit.zxid)}, which its logs lack. First see ${cite("earlierLogs")}.`;
   if (snapshot !== undefined && snapshot.zxid > after)
     yield `A snapshot may hold more: ${printCommand(pathOf(config, snapshot.file))}`;
   yield "Other members' files were not read. To see their writes, run this command beside each, with --dry-run.";

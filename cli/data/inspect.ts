@@ -6,6 +6,7 @@ import { StorageError } from "../../core/storage/disk/disk-runner.ts";
 import type { LogFile } from "../../core/storage/disk/files.ts";
 import { zxidIn } from "../../core/storage/log/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
+import { mountProblems } from "../../net/config/missing-mounts.ts";
 import { checkSeedFinished } from "../../net/directories/data-directory.ts";
 import { unlessPurged } from "../../net/data/live-files.ts";
 import { kindOfFile, readLog, readSnapshot } from "../../net/data/read-files.ts";
@@ -25,6 +26,8 @@ export async function verify(config: ServeConfig, json: boolean): Promise<boolea
   outliveOutput();
   const verdict = verdictOn(config);
   const { ok, files, recovery } = verdict;
+  for (const problem of mountProblems(config))
+    await say(`Warning: a server would not start. ${problem}`, process.stderr);
   if (json) await say(JSON.stringify(verdict));
   else {
     for (const file of files) await say(`${file["damage"] === undefined ? "ok     " : "DAMAGED"} ${recordLine(file)}`);

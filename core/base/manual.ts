@@ -17,6 +17,7 @@ export const TOPICS = {
   lostQuorum: { page: "docs/runbooks/lost-quorum.md" },
   saveWrites: { page: "docs/runbooks/lost-quorum.md", section: "Save the writes at stake" },
   afterLoss: { page: "docs/runbooks/lost-quorum.md", section: "After a loss" },
+  earlierLogs: { page: "docs/runbooks/lost-quorum.md", section: "If the logs are an earlier copy" },
   missingLogs: { page: "docs/runbooks/lost-quorum.md", section: "If members find no logs" },
   automaticRecovery: { page: "docs/runbooks/lost-quorum.md", section: "Automatic recovery" },
   lostAddresses: { page: "docs/runbooks/lost-quorum.md", section: "If the lost voters' addresses are gone too" },

@@ -6,11 +6,15 @@ import type { Millis } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
-import { StorageError } from "../../core/storage/disk/disk-runner.ts";
+import { NO_BUGS } from "../../core/mutants.ts";
+import type { DiskIo, DiskJob } from "../../core/storage/disk/disk-runner.ts";
+import { attempt, StorageError } from "../../core/storage/disk/disk-runner.ts";
 import type { Compression } from "../../core/storage/disk/files.ts";
 import { baseNameOf, snapshotsIn } from "../../core/storage/disk/files.ts";
 import { pathsWithoutAcl } from "../../core/storage/snapshot/missing-acls.ts";
-import { recover } from "../../core/storage/startup/recovery.ts";
+import { MissingCommit } from "../../core/storage/startup/completeness.ts";
+import type { Recovered } from "../../core/storage/startup/recovery.ts";
+import { recover, recoverWith } from "../../core/storage/startup/recovery.ts";
 import type { Image } from "../../core/storage/rewrite/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
@@ -35,6 +39,8 @@ export interface Backup {
   readonly mayBeFuzzy: boolean;
   /** The nodes whose ACL it lacks. In `image`, they admit no client. */
   readonly closed: readonly string[];
+  /** A later txn than `zxid`, which its directory records as committed. */
+  readonly lacksCommit?: Zxid | undefined;
 }
 
 export interface BackupFile extends Backup {
@@ -87,8 +93,17 @@ export function readBackupDirectory(snapshots: string, logs: string, config: Ser
       "jute.maxbuffer": config.juteMaxBuffer,
       extendedTypesEnabled: config.extendedTypesEnabled,
     });
+    let lacksCommit: Zxid | undefined;
+    // A seeding is the choice to go on from these logs, so the record of a later commit refuses nothing.
+    function* recovery(io: DiskIo): DiskJob<Recovered> {
+      const result = yield* attempt(recover(io, source.server));
+      lacksCommit = result instanceof MissingCommit ? result.committed : undefined;
+      if (result instanceof MissingCommit) return yield* recoverWith(io, source.server, undefined, NO_BUGS);
+      if (result instanceof StorageError) throw result;
+      return result;
+    }
     const recovered = confirmed(
-      () => runJobReadOnly(source, (io) => recover(io, source.server)),
+      () => runJobReadOnly(source, recovery),
       (result) => (result instanceof StorageError ? result.message : undefined),
     );
     if (recovered instanceof StorageError) {
@@ -98,10 +113,11 @@ export function readBackupDirectory(snapshots: string, logs: string, config: Ser
     const { tree, sessions, lastZxid, digestMismatches, snapshot, txnsReplayed, fuzzyUntil = 0 } = recovered;
     if (txnsReplayed === 0 && snapshot !== undefined) {
       const alone = readBackupFile(path.join(filesIn(snapshots), baseNameOf(snapshot)), config);
-      if (!("damage" in alone) && alone.mayBeFuzzy) return alone;
+      if (!("damage" in alone) && alone.mayBeFuzzy) return { ...alone, lacksCommit };
     }
     const endsEarly = lastZxid < (Number.isFinite(fuzzyUntil) ? fuzzyUntil : newestIn(tree).zxid);
-    return backupOf({ tree, sessions }, lastZxid, digestMismatches > 0 || endsEarly ? false : undefined);
+    const hasExactData = digestMismatches > 0 || endsEarly ? false : undefined;
+    return { ...backupOf({ tree, sessions }, lastZxid, hasExactData), lacksCommit };
   } finally {
     fs.rmSync(links, { recursive: true });
   }

@@ -10,7 +10,7 @@ import { writeScenario } from "../../sim/index.ts";
 import { entryOffsets } from "../core/storage/disks.ts";
 import { canTakeOver } from "../interop/support/passwords.ts";
 import { RawClient } from "../interop/support/raw-client.ts";
-import { eventually, leaderFirst, startAll } from "../net/site.ts";
+import { eventually, leaderFirst, Site, startAll } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { runVivarium } from "../support/launch.ts";
 import { sample } from "../support/size.ts";
@@ -98,6 +98,9 @@ test("the file lastCommitted of 0.12.0 shows that a log has gone back, and a rep
   await member.start();
   await member.server.stop();
   expect(member.log).toEqual(missing);
+  expect(data("accept-loss", "--dry-run").stdout).toContain("had committed writes up to 0x300000003");
+  const seeding = ["backup", "seed", new Site().file, member.path("data"), "--log-dir", member.path("log")];
+  expect(runVivarium(seeding)).toMatchObject({ status: 0, stdout: expect.stringMatching(/Warning: .* 0x300000003/) });
   expect([data("repair", "--local", "--yes").status, data("verify").status]).toEqual([0, 0]);
 });
 

@@ -13,9 +13,9 @@ import type { EnsembleConfig } from "../../config.ts";
 import type { DiskIo, DiskJob, DiskRunner, StorageError } from "../disk/disk-runner.ts";
 import { baseNameOf, fileIn, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
 import { readSmallFile, smallFileText, SmallFileWriter, withChecksum, withoutChecksum } from "../disk/small-file.ts";
-import type { Commit } from "./commits.ts";
-import { commitAt, hasCommit } from "./commits.ts";
-import type { SharedLineage } from "./recovery-state.ts";
+import { commitAt } from "./commits.ts";
+import { hasCommit } from "./evidence.ts";
+import type { Commit, SharedLineage } from "./recovery-state.ts";
 
 export const COMMIT_FILE: FileName = fileIn(SNAPSHOT_DIRECTORY, "lastCommitted");
 
@@ -23,7 +23,11 @@ export const COMMIT_RECORD_INTERVAL: Millis = 10_000;
 const FORMAT = /^version 1\ncommitted ([0-9a-f]+) ([0-9a-f]{1,8})\n/;
 
 /** Undefined if the file is missing or unusable. */
-export function parseCommit(outcome: DiskOutcome): Commit | undefined {
+export function* readCommit(io: DiskIo): DiskJob<Commit | undefined> {
+  return parseCommit(yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE)));
+}
+
+function parseCommit(outcome: DiskOutcome): Commit | undefined {
   const [, hex = "", id = ""] = FORMAT.exec(withoutChecksum(smallFileText(outcome) ?? "") ?? "") ?? [];
   const zxid = parseZxidHex(hex);
   return zxid === undefined ? undefined : { zxid, spanId: Number.parseInt(id, 16) };
@@ -40,7 +44,7 @@ export function hasCommitFile(data: readonly FileEntry[]): boolean {
  */
 export function* forgetCommitAfter(io: DiskIo, data: readonly FileEntry[], end: Zxid): DiskJob {
   if (!hasCommitFile(data)) return;
-  const commit = end > 0 ? parseCommit(yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE))) : undefined;
+  const commit = end > 0 ? yield* readCommit(io) : undefined;
   if (commit === undefined || commit.zxid > end) yield* io.remove([COMMIT_FILE]);
 }
 

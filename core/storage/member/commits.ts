@@ -6,36 +6,16 @@
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, ZXID_ZERO } from "../../base/zxid.ts";
 import type { HistoryAt } from "./evidence.ts";
-import { isEarlierStateOf, relate, wasLossAcceptedSince } from "./evidence.ts";
+import { hasCommit, isEarlierStateOf, relate, wasLossAcceptedSince } from "./evidence.ts";
 import type { Span, Spans } from "./lineage.ts";
 import { lastTxnAt, spanOf } from "./lineage.ts";
-import type { OpenChoice, SharedLineage } from "./recovery-state.ts";
-
-/** A txn that a member has served. The id of its span tells it from another history's txn with the same zxid. */
-export interface Commit {
-  readonly zxid: Zxid;
-  readonly spanId: number;
-}
+import type { Commit, OpenChoice, SharedLineage } from "./recovery-state.ts";
 
 /** The last txn of a served tree at `applied`. No txn has the `initialCounter` with which a first epoch can begin. */
 export function commitAt(spans: Spans, applied: Zxid, initialCounter: number): Commit | undefined {
   const zxid = lastTxnAt(spans, applied);
   const span = counterOf(zxid) === initialCounter ? undefined : spanOf(spans, zxid);
   return span && { zxid, spanId: span.id };
-}
-
-/** Whether the history that ends with `last` has that txn. */
-export function hasCommit(spans: Spans, last: Zxid, { zxid, spanId }: Commit): boolean {
-  return zxid <= last && spanOf(spans, zxid)?.id === spanId && relate(spans, spans, zxid) === "shared";
-}
-
-/**
- * Whether a history that ends before a recorded `commit` has lost it. The lineage must still have the txn in its span,
- * which it does not after an accepted loss, a seeding or a restore. And the member must have begun a log with syncs since
- * its last start or rewrite (`hasMarkedLog`). Those accept the history as it is, and before 0.13.0 they left the record.
- */
-export function hasLostCommit(spans: Spans, commit: Commit, hasMarkedLog: boolean): boolean {
-  return hasMarkedLog && hasCommit(spans, commit.zxid, commit);
 }
 
 /** The last txn up to `last` that is known to be committed; 0 if none is. */

@@ -1,7 +1,7 @@
 /**
  * Turns what members store and report into named facts, from which the rules decide. Some of these facts are recorded
- * nowhere, and are inferred from one of three signs: a jump of the epoch, a time of a wall clock, or a lineage that may be
- * left over from other data. No other code reads those signs. Every function here is pure.
+ * nowhere, and are inferred from one of three signs: a jump of the epoch, the order of two wall-clock times, or a lineage
+ * that may be left over from other data. No other code draws a conclusion from those signs. Every function here is pure.
  * docs/internals/histories.md has the arguments.
  */
 import type { Millis } from "../../actor.ts";
@@ -14,7 +14,7 @@ import { LOSS_EPOCH_JUMP } from "./epochs.ts";
 import type { Identity, Origin } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
 import { lastTxnAt, spanOf } from "./lineage.ts";
-import type { SharedLineage, StoredState } from "./recovery-state.ts";
+import type { Commit, SharedLineage, StoredState } from "./recovery-state.ts";
 
 // Whether a loss was accepted. Apache and releases before 0.9.0 keep no record of that, but their epochs have jumped.
 
@@ -81,6 +81,20 @@ export function relate(mine: Spans, theirs: Spans, last: Zxid): Relation {
   return isRecorded && (next === undefined || epochOf(next.after) === epochOf(zxid)) ? "shared" : "unknown";
 }
 
+/** Whether the history that ends with `last` has that txn. */
+export function hasCommit(spans: Spans, last: Zxid, { zxid, spanId }: Commit): boolean {
+  return zxid <= last && spanOf(spans, zxid)?.id === spanId && relate(spans, spans, zxid) === "shared";
+}
+
+/**
+ * Whether a history that ends before a recorded `commit` has lost it. The lineage must still have the txn in its span,
+ * which it does not after an accepted loss, a seeding or a restore. And the member must have begun a log with syncs since
+ * its last start or rewrite (`hasMarkedLog`). Those accept the history as it is, and before 0.13.0 they left the record.
+ */
+export function hasLostCommit(spans: Spans, commit: Commit, hasMarkedLog: boolean): boolean {
+  return hasMarkedLog && hasCommit(spans, commit.zxid, commit);
+}
+
 /** Whether the leader's history has left txns of `epoch` behind that may have been committed, as after an accepted loss. */
 export function isEpochGivenUp(theirs: Spans, epoch: number): boolean {
   return epoch > 0 && relate([], theirs, packZxid(epoch, ZXID_COUNTER_MAX)) === "other";
@@ -128,13 +142,20 @@ const CLOCK_SKEW_MAX: Millis = 5 * 60_000;
 
 /**
  * For a later leader, whose clock stamps the next txns. It may be behind the first leader's, and a member that has lost its
- * lineage would then seem to have older data than its own ensemble can have. So the start moves back. It never moves
- * forward again, and any data from after it passes for this ensemble's. A wrong clock therefore does not move it at all.
+ * lineage would then seem to have older data than its own ensemble can have. So the start moves back. But any data from
+ * after the start passes for this ensemble's, so a wrong clock does not move it back at all. The first leader's clock may
+ * have been the wrong one, so the start moves forward for as long as no client has written.
  */
-export function continuedIdentity(identity: Identity, wall: Millis): Identity {
+export function continuedIdentity(identity: Identity, wall: Millis, tree: DataTree): Identity {
   const since = Math.max(0, wall);
   const isSkewed = since < identity.since && identity.since - since <= CLOCK_SKEW_MAX;
-  return identity.beganEmpty && isSkewed ? { ...identity, since } : identity;
+  const isUnused = since - identity.since > CLOCK_SKEW_MAX && !hasData(tree);
+  return identity.beganEmpty && (isSkewed || isUnused) ? { ...identity, since } : identity;
+}
+
+/** Whether a leader's clock is before the start of an ensemble that began empty. */
+export function isBeforeStart({ beganEmpty, since }: Identity, wall: Millis): boolean {
+  return beganEmpty && wall < since;
 }
 
 /** After an online restore the ensemble is the same, but its data may be older than its start. */

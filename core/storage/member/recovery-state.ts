@@ -9,6 +9,12 @@ export interface RecoveryState {
   readonly memory: MemoryState;
 }
 
+/** A txn that a member has served. The id of its span tells it from another history's txn with the same zxid. */
+export interface Commit {
+  readonly zxid: Zxid;
+  readonly spanId: number;
+}
+
 /** An ensemble's last accepted loss of data. */
 export interface LossRecord {
   /** When the next leader was elected. */

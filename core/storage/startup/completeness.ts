@@ -3,6 +3,7 @@
  * currentEpoch and its last commit. A lost file leaves no trace in the digests if they are off, if it is the newest, or if its txns only
  * concern sessions or the nodes below /zookeeper.
  */
+import { cite } from "../../base/manual.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, formatZxid, nextZxid, packZxid, ZXID_ZERO } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
@@ -10,8 +11,8 @@ import { CHECK_MOUNTS, DamageError, GapInMarksOnly, UNUSABLE } from "../disk/dam
 import type { DiskIo, DiskJob } from "../disk/disk-runner.ts";
 import { explain } from "../disk/disk-runner.ts";
 import { COMMIT_FILE, hasCommitFile } from "../member/commit-record.ts";
-import type { Commit } from "../member/commits.ts";
-import { hasLostCommit } from "../member/commits.ts";
+import { hasLostCommit } from "../member/evidence.ts";
+import type { Commit } from "../member/recovery-state.ts";
 import { storedCurrentEpoch } from "../member/epochs.ts";
 import { baseNameOf, displayName, LINEAGE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../disk/files.ts";
 import type { Mark } from "../member/history-marks.ts";
@@ -26,6 +27,16 @@ import type { Jump } from "../log/log-replay.ts";
 
 /** No txn comes before it, although a leader's snapshot may be named after it. */
 const FIRST_EPOCH_START = packZxid(1, 0);
+
+/** The history loads, but ends before the txn that the server has recorded as `committed`. */
+export class MissingCommit extends DamageError {
+  readonly committed: Zxid;
+
+  constructor(message: string, surviving: Zxid, committed: Zxid) {
+    super(message, { kind: "files", files: [COMMIT_FILE] }, surviving);
+    this.committed = committed;
+  }
+}
 
 /** Throws if the history lacks txns that this server had. */
 export function* checkComplete(io: DiskIo, config: ServerConfig, files: Layout, history: History): DiskJob {
@@ -143,13 +154,11 @@ export function* checkCommit(
   if (!hasLostCommit(yield* Lineage.spansIn(io, data), commit, hasMarkedLog))
     return yield* explain(UNUSABLE, removeDurably(io, [{ file: COMMIT_FILE }]));
   io.cx.facts.mark?.("logBehindRecord");
-  throw new DamageError(
+  const message =
     `transactions are missing: the history ends with ${formatZxid(last)}, but this server had committed ${formatZxid(commit.zxid)}. ` +
-      `First ${CHECK_MOUNTS}. Then check that its logs in ${displayName(LOG_DIRECTORY, config.description)} are not an ` +
-      "earlier copy than its dataDir",
-    { kind: "files", files: [COMMIT_FILE] },
-    last,
-  );
+    `First ${CHECK_MOUNTS}. The logs in ${displayName(LOG_DIRECTORY, config.description)} may be an earlier copy than ` +
+    `its dataDir: see ${cite("earlierLogs")}`;
+  throw new MissingCommit(message, last, commit.zxid);
 }
 
 /** Records how far a complete and durable history goes, for the next {@link checkComplete}. */

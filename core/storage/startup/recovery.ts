@@ -30,9 +30,8 @@ import type { LogFile, SnapshotFile } from "../disk/files.ts";
 import type { History, OnTree } from "./history-reading.ts";
 import { readHistory } from "./history-reading.ts";
 import { finishRewrite, hasRewriteNote } from "../rewrite/history-rewrite.ts";
-import { readSmallFile } from "../disk/small-file.ts";
-import { COMMIT_FILE, parseCommit } from "../member/commit-record.ts";
-import type { Commit } from "../member/commits.ts";
+import { readCommit } from "../member/commit-record.ts";
+import type { Commit } from "../member/recovery-state.ts";
 import { findMarkers, removeMarkers, syncEarlierRemoval } from "../member/initialize-marker.ts";
 import { keptName, timeForKept } from "../disk/kept-files.ts";
 import { NEXT_TAIL } from "../rewrite/kept-tail.ts";
@@ -79,7 +78,7 @@ const ACLS_MISSING = "the snapshot and the logs lack the ACLs of some nodes, so 
 
 export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS): DiskJob<Recovered> {
   // The record comes first: `vivarium data` also reads the files of a running server, whose record and logs keep growing.
-  const commit = parseCommit(yield* io.outcome(readSmallFile(io.cx, COMMIT_FILE)));
+  const commit = yield* readCommit(io);
   return yield* recoverWith(io, config, commit, bugs);
 }
 

@@ -38,7 +38,14 @@ test.each([
   ["shows 1970", 0, START],
 ])("identity: the start of the ensemble under a later leader whose clock %s", (_, wall, since) => {
   const own = { id: 7, beganEmpty: true, since: START };
-  expect(evidence.continuedIdentity(own, wall)).toEqual({ ...own, since });
+  for (const tree of [treeOf(), treeOf(START)])
+    expect(evidence.continuedIdentity(own, wall, tree)).toEqual({ ...own, since });
+});
+
+test("identity: a later leader corrects a start that is far too early, until a client has written", () => {
+  const own = { id: 7, beganEmpty: true, since: 1000 };
+  const starts = [treeOf(), treeOf(2000)].map((tree) => evidence.continuedIdentity(own, START, tree).since);
+  expect(starts).toEqual([START, 1000]);
 });
 
 test("identity: after a restore, the ensemble dates from its start or from the backup, whichever is older", () => {

@@ -347,7 +347,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A member without its lineage belongs to its ensemble, although the second leader's clock is behind the first's.
   "lineage-is-lost-after-a-leader-with-a-slow-clock": {
-    bug: patch("L1", "core/storage/member/evidence.js", "identity.beganEmpty && isSkewed", "false"),
+    bug: patch("L1", "core/storage/member/evidence.js", "(«isSkewed» || isUnused)", "false"),
   },
   "only-voter-needs-observers-that-ask-too-seldom": {
     bug: patch("L1", "core/election/election.js", '«role === "leading"» ? view.voters()', "false"),
