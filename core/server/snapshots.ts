@@ -31,8 +31,9 @@ export class Snapshots {
   /** The last txn of a log that was rolled for a snapshot, until it is applied. */
   #dueZxid: Zxid | undefined;
   /**
-   * A snapshot came due during synchronization, or was abandoned. A member makes up for it when it next begins to
-   * serve. Otherwise a series of short roles could drop every snapshot, and no log would ever be purged.
+   * A snapshot came due during synchronization or at a txn that was then lost, or was abandoned. A member makes up for
+   * it when it next begins to serve, and a standalone server when it takes writes again. Otherwise a series of short
+   * roles or full disks could drop every snapshot, and no log would ever be purged.
    */
   wasDropped = false;
 
@@ -61,7 +62,19 @@ export class Snapshots {
 
   /** The unapplied txns are lost. Their zxids will be used again, in other files. */
   onTxnsLost(): void {
+    this.#dropDue();
+  }
+
+  #dropDue(): void {
+    this.wasDropped ||= this.#dueZxid !== undefined;
     this.#dueZxid = undefined;
+  }
+
+  /** Takes the snapshot that was dropped, if there is one. Like any other, it is skipped while one is being written. */
+  makeUp(cx: Context): void {
+    if (!this.wasDropped) return;
+    this.wasDropped = false;
+    this.take(cx);
   }
 
   /** `zxid` is the last txn applied. It differs from the tree's zxid on a leader that has just begun its epoch. */
@@ -95,8 +108,7 @@ export class Snapshots {
    * which a TRUNC or SNAP must not race with: ask again after the next disk operation.
    */
   abandon(cx: Context): boolean {
-    this.wasDropped ||= this.#dueZxid !== undefined;
-    this.#dueZxid = undefined;
+    this.#dropDue();
     if (this.#purging !== undefined) this.#purging.isAbandoned = true;
     if (this.#purging !== undefined || this.#current?.writer.isFinishing) return false;
     this.wasDropped ||= this.#current !== undefined;

@@ -324,10 +324,9 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   /** Writes wait for the first attempt at a repair. If that fails, they are refused until a later one succeeds. */
   #onFilesChecked(cx: Context, hasResumed: boolean): void {
     if (!hasResumed && this.#files.phase.kind !== "obstructed") return;
-    const { log, logAndSync, role } = this.#serving!;
+    const { log, logAndSync } = this.#serving!;
     if (hasResumed) {
       logAndSync.onResumed(cx);
-      if (role.snapshots.wasDropped) role.snapshots.take(cx);
       this.#onWritable(cx);
     } else {
       log.dropHeld();
@@ -337,7 +336,9 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   }
 
   #onWritable(cx: Context): void {
-    if (!this.#stopping && !this.refusingWrites) this.#port.onRoom(cx);
+    if (this.refusingWrites) return;
+    if (!this.#files.isSuspended) this.#serving!.role.snapshots.makeUp(cx);
+    if (!this.#stopping) this.#port.onRoom(cx);
   }
 
   // Recovery

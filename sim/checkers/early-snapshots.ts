@@ -21,6 +21,8 @@ class Progress {
   writing: number | undefined;
   /** When a repair of removed files ended. The server then makes up for a snapshot that the repair has interrupted. */
   resumedAt: Micros | undefined;
+  /** The txns that a full disk has lost, and the last one before them. A snapshot that was due at one begins there. */
+  lost: { readonly after: number; readonly count: number } | undefined;
 }
 
 export class EarlySnapshots {
@@ -48,6 +50,7 @@ export class EarlySnapshots {
         own.last = zxid;
       },
       onDiskOp: (host, { verb, name }) => {
+        if (verb === "sync" && name.endsWith("/probe.tmp")) return this.#onProbe(host);
         const zxid = name.endsWith(".tmp") ? parseName(name.slice(0, -4)).snapshot : undefined;
         if (zxid === undefined) return;
         const own = progress.of(host);
@@ -59,20 +62,30 @@ export class EarlySnapshots {
     });
   }
 
+  /** A server probes for room only after it has given up every txn that it has not applied. */
+  #onProbe(host: string): void {
+    const own = this.#progress.of(host);
+    own.lost = { after: own.last, count: own.logged.length - (own.logged.lastIndexOf(own.last) + 1) };
+  }
+
   #onBegun(host: string, zxid: number): void {
     const { configOf, txnOf, report } = this.#servers;
-    const { first, last, logged } = this.#progress.of(host);
+    const own = this.#progress.of(host);
+    const { first, last, logged } = own;
     const config = configOf(host);
     if (config === undefined || zxid < first || zxid > last) return;
     const txns = logged.splice(0, logged.lastIndexOf(zxid) + 1);
+    const lost = own.lost?.after === zxid ? own.lost.count : 0;
+    if (lost > 0) own.lost = undefined;
     this.premises++;
     const { snapCount, snapSizeLimit } = config;
-    if (txns.length > snapCount / 2) return;
+    if (txns.length + lost > snapCount / 2) return;
     // A txn that has not reached a disk counts as the largest possible one.
     const largest = config.juteMaxBuffer + config.juteMaxBufferExtra;
     const lastUse = new Map(txns.map((each, i) => [each, i]));
     const sizes = txns.map((each, i) => (lastUse.get(each) === i ? txnOf(host, each)?.length : undefined));
-    const bytes = sizes.reduce((sum: number, size = largest) => sum + size + ENTRY_OVERHEAD_BYTES, 0);
+    const lostBytes = lost * (largest + ENTRY_OVERHEAD_BYTES);
+    const bytes = sizes.reduce((sum: number, size = largest) => sum + size + ENTRY_OVERHEAD_BYTES, lostBytes);
     // The limit is set in KiB, and its half is rounded down to those.
     if (snapSizeLimit > 0 && bytes > Math.floor(snapSizeLimit / 2048) * 1024) return;
     report(

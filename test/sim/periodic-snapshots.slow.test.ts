@@ -140,3 +140,22 @@ test("a member makes up for a snapshot that came due during a DIFF", () => {
   const { snapshots, rejoinedAt } = afterRejoining("server1", plan);
   expect(snapshots).toContain(rejoinedAt);
 });
+
+test.each([{ snapCount: 20 }, { snapSizeLimit: 2048 }])(
+  "a snapshot that is due at a txn which a full disk loses is taken once there is room, and is not early (%j)",
+  (config) => {
+    const burst = (client: number) =>
+      [0, 1, 2].map((i) => ({ at: 400, op: "create" as const, path: `/n${client}-${i}`, data: 50 }));
+    const clients = Array.from({ length: 8 }, (_, client) => ({
+      pipeline: 3,
+      steps: [{ at: 0, op: "exists" as const, path: "/" }, ...burst(client)],
+    }));
+    const snapshots: number[] = [];
+    const onDiskOp = (_, { verb, otherName }) =>
+      void (verb === "rename" && otherName.includes("/snapshot.") && snapshots.push(zxidOf(otherName)));
+    const plan = busy(1, { clients, config, faults: fullDisk(0), calmAt: 2000 });
+    expect(runScenario(plan, { listeners: [{ onDiskOp }] }).violation).toBeUndefined();
+    // The eight sessions are all that the disk had room for.
+    expect(snapshots).toContain(8);
+  },
+);

@@ -356,4 +356,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "newest-snapshot-of-an-observer-without-log-is-removed": {
     bug: patch("D4", "core/storage/lost-files/rewrite.js", "Math.min(zxid, applied)", "0"),
   },
+  "snapshot-is-due-at-a-txn-that-a-full-disk-loses": {
+    bug: patch("F3", "core/server/standalone.js", "this.#serving.role.snapshots.makeUp(cx)", "undefined"),
+  },
 };
