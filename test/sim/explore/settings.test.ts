@@ -43,6 +43,13 @@ test.each(["random", "small", "dense"] as const)("most %s runs let empty voters 
   expect(waiting.length).toSatisfy((count) => count > 66 && count < 100);
 });
 
+test("maxCnxns is not drawn where a reconfiguration could leave too few servers for the clients", () => {
+  const drawn = Array.from({ length: 300 }, (_, seed) => drawSettings(new Prng(seed), { run: "dense", voters: 3 }));
+  const limited = drawn.filter(({ config }) => config.maxCnxns !== undefined);
+  expect(limited.length).toBeGreaterThan(10);
+  expect(limited.filter(({ config }) => config.reconfigEnabled)).toEqual([]);
+});
+
 test.each([
   [{}, "exists"],
   [{ emptyStartNeedsAllVoters: true }, "none"],
