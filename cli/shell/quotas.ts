@@ -1,19 +1,14 @@
-/**
- * The shell's commands on quotas (Java: SetQuotaCommand, DelQuotaCommand, ListQuotaCommand). A quota is two nodes under
- * /zookeeper/quota: the limits, which the client writes, and the usage, which the server writes.
- */
-import { isZooKeeperError } from "../../core/client/errors.ts";
-import type { ZooKeeper } from "../../core/client/zookeeper.ts";
-import { formatQuota, parseQuota } from "../../core/tree/quotas.ts";
+/** The shell's commands on quotas (Java: SetQuotaCommand, DelQuotaCommand, ListQuotaCommand). */
+import { QUOTA_PATH } from "../../core/tree/paths.ts";
+import { formatQuota, LIMITS, STATS } from "../../core/tree/quotas.ts";
 import { CommandError, DONE } from "./types.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { UsageError } from "./parse.ts";
 import type { Arguments } from "./parse.ts";
+import type { Client } from "./quota-nodes.ts";
+import { commit, deleteEmptyParents, exclusion, readQuota, writesToDelete, writesToSet } from "./quota-nodes.ts";
 import { noneIfGone } from "./subtree.ts";
 
-const ROOT = "/zookeeper/quota";
-const LIMITS = "zookeeper_limits";
-const STATS = "zookeeper_stats";
 const QUOTA_FLAGS = { n: "count", b: "bytes", N: "countHardLimit", B: "byteHardLimit" } as const;
 
 export const QUOTA_COMMANDS: readonly Command[] = [
@@ -34,7 +29,7 @@ export const QUOTA_COMMANDS: readonly Command[] = [
   },
 ];
 
-async function setQuota({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+async function setQuota(context: CommandContext, call: Arguments): Promise<Result> {
   const path = call.words[0]!;
   const [[flag, text] = [], second] = [...call.values];
   if (flag === undefined || text === undefined) throw new UsageError("one limit is needed");
@@ -43,101 +38,89 @@ async function setQuota({ zk, signal }: CommandContext, call: Arguments): Promis
   // The node itself would exceed a count of 0. And -1 means no limit, which is set with delquota.
   const least = flag === "n" || flag === "N" ? 1 : 0;
   if (Number(text) < least) throw new CommandError(`the quota must be at least ${least}; use delquota to remove it`);
-  if (path === ROOT || path.startsWith(`${ROOT}/`)) {
-    throw new CommandError(`cannot set a quota under the path: ${ROOT}`);
-  }
-  if ((await zk.exists(path, { signal })) === null) throw new CommandError(`${path} does not exist.`);
-  if (path === "/") throw new CommandError("the root cannot have a quota");
-  await refuseNesting(zk, path, signal);
-  const limit = [QUOTA_FLAGS[flag as keyof typeof QUOTA_FLAGS], Number(text)] as const;
-  const present = await readQuota(zk, `${ROOT}${path}/${LIMITS}`, signal);
-  if (present !== undefined) {
-    await zk.setData(`${ROOT}${path}/${LIMITS}`, formatQuota(new Map([...present, limit])), { signal });
-    return DONE;
-  }
-  let at = ROOT;
-  for (const part of path.slice(1).split("/")) {
-    at += `/${part}`;
-    await zk.create(at, null, { signal }).catch(ignoreNodeExists);
-  }
-  const none = Object.values(QUOTA_FLAGS).map((key) => [key, -1] as const);
-  // Sent together, so that Ctrl-C leaves no half of a quota.
-  await Promise.all([
-    zk.create(`${at}/${LIMITS}`, formatQuota(new Map([...none, limit])), { signal }),
-    zk.create(`${at}/${STATS}`, "count=0,bytes=0", { signal }),
-  ]);
+  await refusePath(context, path);
+  await commit(context, async () => {
+    const excluding = await exclusion(context);
+    await refuseNesting(context, path);
+    const quota = await readQuota(context, path);
+    const present = quota.limits?.numbers ?? Object.keys(QUOTA_FLAGS).map((each) => limitOf(each, -1));
+    const writes = await writesToSet(context, quota, new Map([...present, limitOf(flag, Number(text))]));
+    return quota.limits === undefined ? [excluding, ...writes] : writes;
+  });
   return DONE;
 }
 
+function limitOf(flag: string, value: number): [key: string, value: number] {
+  return [QUOTA_FLAGS[flag as keyof typeof QUOTA_FLAGS], value];
+}
+
+async function refusePath({ zk, signal }: Client, path: string): Promise<void> {
+  if (path === QUOTA_PATH || path.startsWith(`${QUOTA_PATH}/`)) {
+    throw new CommandError(`cannot set a quota under the path: ${QUOTA_PATH}`);
+  }
+  if ((await zk.exists(path, { signal })) === null) throw new CommandError(`${path} does not exist.`);
+  if (path === "/") throw new CommandError("the root cannot have a quota");
+  const reserved = reservedNameIn(path);
+  if (reserved !== undefined) throw new CommandError(`a path with the name ${reserved} cannot have a quota`);
+}
+
+/** Under /zookeeper/quota, a node with such a name would be a part of its parent's quota. */
+function reservedNameIn(path: string): string | undefined {
+  return path.split("/").find((name) => [LIMITS, STATS].includes(`/${name}`));
+}
+
 /** The server tracks only one quota on any path from the root. */
-async function refuseNesting(zk: ZooKeeper, path: string, signal: AbortSignal): Promise<void> {
+async function refuseNesting({ zk, signal }: Client, path: string): Promise<void> {
   for (let slash = path.lastIndexOf("/"); slash > 0; slash = path.lastIndexOf("/", slash - 1)) {
     const parent = path.slice(0, slash);
-    if ((await zk.exists(`${ROOT}${parent}/${LIMITS}`, { signal })) !== null) {
+    if ((await zk.exists(QUOTA_PATH + parent + LIMITS, { signal })) !== null) {
       throw new CommandError(`${path} has a parent ${parent} which has a quota`);
     }
   }
   const visit = async (at: string): Promise<void> => {
-    for (const child of await zk.getChildren(at, { signal }).catch(noneIfGone)) {
-      if (child === LIMITS && at !== `${ROOT}${path}`) {
-        throw new CommandError(`${path} has a child ${at.slice(ROOT.length)} which has a quota`);
-      }
+    for (const child of await zk.getChildren(QUOTA_PATH + at, { signal }).catch(noneIfGone)) {
+      if (`/${child}` === LIMITS && at !== path) throw new CommandError(`${path} has a child ${at} which has a quota`);
       await visit(`${at}/${child}`);
     }
   };
-  await visit(`${ROOT}${path}`);
+  await visit(path);
 }
 
-async function deleteQuota({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+async function deleteQuota(context: CommandContext, call: Arguments): Promise<Result> {
   const path = call.words[0]!;
-  const node = `${ROOT}${path}`;
-  const present = await readQuota(zk, `${node}/${LIMITS}`, signal);
-  if (present === undefined) throw new CommandError(`quota for ${path} does not exist.`);
-  if (call.flags.size > 0) {
-    for (const flag of call.flags) present.set(QUOTA_FLAGS[flag as keyof typeof QUOTA_FLAGS], -1);
-    await zk.setData(`${node}/${LIMITS}`, formatQuota(present), { signal });
-    return DONE;
-  }
-  const names = (await zk.getChildren(node, { signal })).filter((name) => name === LIMITS || name === STATS);
-  await Promise.all(names.map((name) => zk.delete(`${node}/${name}`, { signal })));
-  // Delete the empty ancestors, up to the first that still leads to another quota.
-  for (let at = node; at !== ROOT; at = at.slice(0, at.lastIndexOf("/"))) {
-    const gone = await zk.delete(at, { signal }).then(
-      () => true,
-      (error: unknown) => {
-        if (isZooKeeperError(error, "NOTEMPTY")) return false;
-        throw error;
-      },
-    );
-    if (!gone) break;
-  }
+  const mayExist = path !== "/" && reservedNameIn(path) === undefined;
+  const hasExisted =
+    mayExist && (await (call.flags.size > 0 ? deleteLimits(context, path, call.flags) : deleteNodes(context, path)));
+  if (!hasExisted) throw new CommandError(`quota for ${path} does not exist.`);
   return DONE;
 }
 
-async function listQuota({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+function deleteLimits(client: Client, path: string, flags: Iterable<string>): Promise<boolean> {
+  const unlimited = Array.from(flags, (flag) => limitOf(flag, -1));
+  return commit(client, async () => {
+    const quota = await readQuota(client, path);
+    return quota.limits ? writesToSet(client, quota, new Map([...quota.limits.numbers, ...unlimited])) : [];
+  });
+}
+
+/** The parents go afterwards. Within the multi, two commands could each keep a parent for the other's quota. */
+async function deleteNodes(client: Client, path: string): Promise<boolean> {
+  const hadNodes = await commit(client, async () => writesToDelete(await readQuota(client, path)));
+  return (await deleteEmptyParents(client, QUOTA_PATH + path)) || hadNodes;
+}
+
+async function listQuota(context: CommandContext, call: Arguments): Promise<Result> {
   const path = call.words[0]!;
-  const node = `${ROOT}${path === "/" ? "" : path}`;
-  const limits = await readQuota(zk, `${node}/${LIMITS}`, signal);
-  const note = `absolute path is ${node}/${LIMITS}`;
+  const quota = await readQuota(context, path);
+  const [limits, usage] = [quota.limits?.numbers, quota.stats?.numbers];
+  const note = `absolute path is ${quota.node}${LIMITS}`;
   if (limits === undefined) {
     return { note: `${note}\nquota for ${path} does not exist.`, json: { limits: null, usage: null }, failed: true };
   }
-  const usage = await readQuota(zk, `${node}/${STATS}`, signal);
   const lines = [`Output quota for ${path} ${formatQuota(limits)}`];
   if (usage !== undefined) lines.push(`Output stat for ${path} ${formatQuota(usage)}`);
+  else
+    context.inform(`The quota has no effect, because ${quota.node}${STATS} is missing. Repeat setquota to create it.`);
   const json = { limits: Object.fromEntries(limits), usage: usage === undefined ? null : Object.fromEntries(usage) };
   return { note, text: lines.join("\n"), json };
-}
-
-async function readQuota(zk: ZooKeeper, path: string, signal: AbortSignal): Promise<Map<string, number> | undefined> {
-  try {
-    return parseQuota((await zk.getData(path, { signal })).data);
-  } catch (error) {
-    if (isZooKeeperError(error, "NONODE")) return undefined;
-    throw error;
-  }
-}
-
-function ignoreNodeExists(error: unknown): void {
-  if (!isZooKeeperError(error, "NODEEXISTS")) throw error;
 }
