@@ -7,6 +7,7 @@ import type { SessionId } from "../base/ids.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { utf8Length } from "../jute/utf8.ts";
+import type { Limits } from "../limits.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 import { parentPath } from "../tree/paths.ts";
 import type { PendingChanges } from "./pending-changes.ts";
@@ -18,18 +19,19 @@ interface Siblings {
 }
 
 /**
- * Records the deletion of the session's ephemerals, and returns the paths for the txn: at most `room` bytes of them.
+ * Records the deletion of the session's ephemerals, and returns the paths for the txn: at most `closeSessionPathBytes`.
  *
  * Java lists all paths, and learners reject the txn if it exceeds jute.maxbuffer. But every server also deletes the
  * ephemerals that the txn does not list (Java: DataTree.killSession). The list only serves to update a parent's stat on
- * replay, if a fuzzy snapshot has the old stat but lacks the children. So one child per parent suffices.
+ * replay, if a fuzzy snapshot has the old stat but lacks the children. Our snapshots need no list
+ * (snapshot/closed-ephemerals.ts). For Apache's, one child per parent suffices, and as many of those as fit are listed.
  */
 export function deleteEphemerals(
   tree: DataTree,
   pending: PendingChanges,
   session: SessionId,
   zxid: Zxid,
-  room: number,
+  { closeSessionPathBytes: room, crossed }: Limits,
 ): string[] {
   const { nodes, paths } = pending.deleteEphemerals(session, zxid);
   if (nodes.length === 0 && paths.length === 0) return [];
@@ -55,6 +57,7 @@ export function deleteEphemerals(
   }
   for (const path of paths) bytes += 4 + utf8Length(path);
   if (bytes <= room) return [...nodes.map((node) => tree.path(node)), ...paths];
+  crossed?.("closeSessionPathBytes");
   let left = room;
   return [...firsts.values()].filter((path) => (left -= 4 + utf8Length(path)) >= 0);
 }

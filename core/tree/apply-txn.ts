@@ -312,6 +312,7 @@ export class TxnApplier {
     const state = this.#state;
     for (let n = state.owners.firstOf(session); n !== NO_NODE; n = state.owners.firstOf(session)) {
       const parent = state.nodes.ref(n, PARENT);
+      if (zxid > state.nodes.double(parent, PZXID)) state.cursors.onUnlistedDelete(n);
       const path = listener === NO_LISTENER ? undefined : pathOf(state, n);
       this.#removeSubtree(n, path, parent, zxid, listener);
       this.#touchParent(parent, zxid);

@@ -34,6 +34,11 @@ export class CursorRegistry {
     for (const cursor of this.#cursors) cursor.onRemoving(n);
   }
 
+  /** Before a closeSession raises a parent's pzxid by deleting `n`, which the txn does not list. */
+  onUnlistedDelete(n: NodeRef): void {
+    for (const cursor of this.#cursors) cursor.onUnlistedDelete?.(n);
+  }
+
   verify(audit: Audit): void {
     audit.cursors("walks of the tree", this.#cursors.length);
     for (const cursor of this.#cursors) cursor.verify(audit);
@@ -50,6 +55,8 @@ export class PreorderCursor {
   readonly #table: NodeTable;
   readonly #top: NodeRef;
   #next: NodeRef;
+  /** See {@link CursorRegistry.onUnlistedDelete}. It must not change the tree. */
+  onUnlistedDelete: ((n: NodeRef) => void) | undefined = undefined;
 
   /** Walks the subtree of `top`. Registers with the tree until the walk has ended or {@link close} is called. */
   constructor(tree: CursorSource, top: NodeRef = ROOT) {

@@ -95,12 +95,6 @@ export const GUARANTEES: readonly Guarantee[] = [
         title: "A new session",
         text: "A client's new session can see an older state than its previous one. Begin with a `sync`, or pass the old client's `lastZxidSeen` to `connect`.",
       },
-      {
-        id: "old-pzxid",
-        title: "`closeSessionTxn.enabled=false`",
-        text: "If a session closes during a snapshot, the parent of its ephemeral node can have an old `pzxid` on that server after a restart. Keep the default.",
-        isNotGenerated: true,
-      },
     ],
   },
   {

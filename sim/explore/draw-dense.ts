@@ -16,7 +16,6 @@ import type { DiskProfile } from "../world/disk/disk.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
 import type { NetworkProfile } from "../world/network/network.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
-import type { LimitName } from "../scenario/limits.ts";
 import { isPossibleUnder } from "../workload/library/chroot.ts";
 import type { Focus, Targets } from "./dense-focuses.ts";
 import { FOCUSES, standaloneFocus } from "./dense-focuses.ts";
@@ -45,7 +44,6 @@ const FOCUS_STRIDE = 12;
 /** Under a saturating load, clients send as fast as they are answered, so many writes are pending at each moment. */
 const LOADS = ["steady", "saturating", "steady", "saturating, no faults", "saturating"] as const;
 const ALL_PHASES: readonly PhaseName[] = ["quorum", "service", "watches", "aftermath", "expiry", "answers"];
-const SLICING_LIMITS: readonly LimitName[] = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"];
 const DISKS: readonly DiskProfile[] = [
   FAST_DISK,
   { ...FAST_DISK, sync: [50, 3000] },
@@ -164,7 +162,7 @@ function drawSetup(
   const tick = (options.config ?? options.ensemble) && { tickTime: FAST_ENSEMBLE.tickTime };
   // Most events would otherwise be those of snapshots.
   const rareSnapshots = isSaturated && { snapCount: 30 + prng.below(100) };
-  const { config, ensemble: drawn } = drawSettings(prng.fork("settings"), {
+  const { config, ensemble } = drawSettings(prng.fork("settings"), {
     run: "dense",
     hasDamage: focus.hasDamage === true,
     voters,
@@ -172,9 +170,7 @@ function drawSetup(
     ensemble: { ...focus.ensemble, ...options.ensemble },
   });
   const isStatic = config.reconfigEnabled !== true;
-  // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
-  const mayBeFuzzy = config.closeSessionTxnEnabled !== false;
-  const network = drawNetwork(prng, mayBeFuzzy && (focus.isNarrow ?? prng.chance(1, 2)));
+  const network = drawNetwork(prng, focus.isNarrow ?? prng.chance(1, 2));
   const limits = { ...drawLimits(prng.fork("limits"), network, focus.isNarrow === true), ...focus.limits };
   // Recovery reads the preallocated zeros of every log, which in tiny pieces would take seconds.
   if (limits.logChunkBytes !== undefined)
@@ -184,24 +180,19 @@ function drawSetup(
   // The checkers take a setWatches for one step. So only that of a `misbehave` step may have to wait between slices.
   if (limits.setWatchesWholeBytes !== undefined && (limits.turnWork ?? limits.sendQueueHighBytes) !== undefined)
     limits.setWatchesWholeBytes += 1400;
-  const ensemble = { ...drawn };
   // As on a real server, `learnerQueueBytes` exceeds what a synchronization sends at once.
-  if (ensemble.learnerQueueBytes !== undefined && !mayBeFuzzy) delete ensemble.learnerQueueBytes;
   if (ensemble.learnerQueueBytes !== undefined && network.window < FAST_NETWORK.window) {
     limits.catchUpBytesPerEvent = Math.min(limits.catchUpBytesPerEvent ?? Infinity, 200);
     limits.catchUpQueueBytes ??= network.window;
   }
-  const unwanted = [
-    ...(mayBeFuzzy ? [] : SLICING_LIMITS),
-    ...(config.commitLogCount === undefined ? [] : ["committedTxns"]),
-  ];
+  if (config.commitLogCount !== undefined) delete limits.committedTxns;
   const { connectionTokens = prng.chance(1, 20) ? 1 + prng.below(3) : undefined } = focus;
   return {
     voters,
     observers,
     config,
     ensemble: { ...ensemble, ...options.ensemble },
-    limits: Object.fromEntries(Object.entries(limits).filter(([name]) => !unwanted.includes(name))),
+    limits,
     oneVolume: prng.chance(1, 2),
     network,
     disk: isSaturated ? DISKS[1]! : pick(prng, DISKS),

@@ -15,17 +15,15 @@ const RESTORES_ONE_IN = 8;
 const PASSWORDS_ONE_IN = 6;
 const FOREIGN_KEY_ONE_IN = 5;
 /** Snapshot slices that are larger than any tree of a generated run. */
-export const LARGE_SLICES = { bytes: 65_536, nodes: 1000 };
+const LARGE_SLICES = { bytes: 65_536, nodes: 1000 };
 
 export function withFeatures(base: Scenario): Scenario {
   const prng = new Prng(base.seed).fork("features");
   const { config, faults, network, standalone = false } = base;
   // On a slow network, small windows and extra round trips would exceed the timeouts of a healthy ensemble.
   const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
-  // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
-  const maySlice = isFast && config.closeSessionTxnEnabled !== false;
   const slices =
-    maySlice && !prng.chance(1, 4) ? { bytes: 128 + prng.below(900), nodes: 1 + prng.below(6) } : LARGE_SLICES;
+    isFast && !prng.chance(1, 4) ? { bytes: 128 + prng.below(900), nodes: 1 + prng.below(6) } : LARGE_SLICES;
   const mayWeigh =
     !standalone &&
     config.reconfigEnabled !== true &&

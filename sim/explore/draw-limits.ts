@@ -12,11 +12,11 @@ const CLOSING_LIMITS: readonly LimitName[] = ["backlogMaxBytes", "replyQueueMaxB
 /** Each limit is low in about half of the runs, independently: one low limit can keep a run from reaching another. */
 export function drawLimits(prng: Prng, { window }: NetworkProfile, hasSmallQueues: boolean): ScenarioLimits {
   const lowered = LIMIT_NAMES.filter((name) => {
-    if (WRITE_LIMITS.includes(name)) return false;
+    if (WRITE_LIMITS.includes(name) || name === "closeSessionPathBytes") return false;
     if (QUEUE_LIMITS.includes(name)) return window < FAST_NETWORK.window && (hasSmallQueues || prng.chance(2, 3));
     return prng.chance(1, CLOSING_LIMITS.includes(name) ? 4 : 2);
   });
-  return Object.fromEntries(
+  const limits = Object.fromEntries(
     lowered.map((name) => {
       if (QUEUE_LIMITS.includes(name)) return [name, window + prng.below(200)];
       const least = LIMIT_MINIMA[name];
@@ -24,4 +24,10 @@ export function drawLimits(prng: Prng, { window }: NetworkProfile, hasSmallQueue
       return [name, least + prng.below(least * pick(prng, spread))];
     }),
   );
+  return { ...limits, ...drawCloseSessionLimit(prng.fork("closeSession")) };
+}
+
+/** A session of a run has a few ephemerals with short paths. So the room is for none of them, or for up to three. */
+function drawCloseSessionLimit(prng: Prng): ScenarioLimits {
+  return prng.chance(1, 2) ? { closeSessionPathBytes: 1 + prng.below(pick(prng, [8, 40])) } : {};
 }

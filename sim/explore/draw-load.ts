@@ -41,7 +41,6 @@ export function drawLoad(seed: number, options: DrawOptions, standalone: boolean
     config: {
       tickTime: TICK,
       snapCount: 10 + prng.below(pick(prng, [20, 200])),
-      closeSessionTxnEnabled: true,
       reconfigEnabled: reconfigures,
       ...(prng.chance(1, 3) && { maxTreeBytes: 4000 + prng.below(pick(prng, [4000, 30_000])) }),
       ...options.config,

@@ -12,7 +12,6 @@ import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { scenario, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import { LARGE_SLICES } from "./draw-features.ts";
 import { withLibraryClients } from "./draw-library-clients.ts";
 import { withPhases } from "./draw-phases.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
@@ -90,10 +89,7 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
     })),
     faults,
     calmAt: Math.max(...operation.moments) + 80,
-    ...(config.commitLogCount === undefined && {
-      // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
-      sizes: config.closeSessionTxnEnabled === false ? { ...sizes, ...LARGE_SLICES } : sizes,
-    }),
+    ...(config.commitLogCount === undefined && { sizes }),
   });
   return withPhases(prng.chance(1, 4) ? withLibraryClients(small, prng) : small, prng, "few");
 }

@@ -289,7 +289,7 @@ export class TreeModel {
 }
 
 /**
- * A closeSession lists all ephemeral nodes if they fit in `room`, which is jute.maxbuffer. Otherwise it lists one for each
+ * A closeSession lists all ephemeral nodes if they fit in `room`, by default jute.maxbuffer. Otherwise it lists one for each
  * parent, until the next does not fit. Without `room`, either form is right.
  */
 function listsRightly(listed: readonly string[], owned: readonly string[], room: number | undefined): boolean {

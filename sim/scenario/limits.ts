@@ -46,6 +46,7 @@ export const LIMIT_MINIMA: Readonly<Record<LimitName, number>> = {
   writesInFlightBytes: 1,
   largeWriteBytes: 16,
   writeArrivalTime: 1,
+  closeSessionPathBytes: 1,
 };
 export const LIMIT_NAMES: readonly LimitName[] = Object.keys(LIMIT_MINIMA) as LimitName[];
 /** The limits on writes in flight, which only runs under load lower. */

@@ -2,9 +2,17 @@
  * Data directories are interchangeable with Apache ZooKeeper 3.9: each server opens the other's, with every Stat, ACL,
  * child list and value equal, and Apache's tools print ours.
  */
-import { cpSync, readdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
+import { Writer } from "../../core/jute/writer.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import { SnapshotWriter } from "../../core/storage/snapshot/snapshot-writer.ts";
+import { NO_LISTENER } from "../../core/tree/data-tree.ts";
+import { connect } from "../../net/index.ts";
+import { writeTxnEntry } from "../support/codecs.ts";
+import { writeSnapshot } from "../support/disk-jobs.ts";
+import { HistoryWriter, SESSION } from "../support/storage-history.ts";
 import type { RawAcl } from "../../core/protocol/data.ts";
 import type { CreateOp, Data } from "../campaigns/differential/ops.ts";
 import { runJava } from "./support/java.ts";
@@ -237,6 +245,41 @@ describe.each(COMPRESSIONS)("with snapshot compression %s", (compression) => {
     await expectEqual(continued, writer, logs, compression, author);
   });
 });
+
+/** A data directory with a snapshot that has /p from before a closeSession (0x5), which lists none of its children. */
+function withUnlistedClose(): string {
+  const storage = new HistoryWriter();
+  const { tree, disk, log, config } = storage;
+  const write = (txn) => {
+    const header = { clientId: SESSION, cxid: 1, zxid: tree.lastProcessedZxid + 1, time: 1, type: txn.type };
+    tree.apply(header, txn, NO_LISTENER);
+    const w = new Writer();
+    writeTxnEntry(w, { header, txn, digest: { version: 2, high: tree.treeDigest.high, low: tree.treeDigest.low } });
+    disk.event((cx) => log.append(cx, header.zxid, w.take()));
+  };
+  write({ type: OpCode.createSession, timeOut: SESSION_TIMEOUT });
+  for (const [i, path] of ["/p", "/p/a", "/p/b"].entries())
+    write({ type: OpCode.create, path, data: null, acl: OPEN, ephemeral: i > 0, parentCVersion: Math.max(1, i) });
+  storage.roll();
+  const writer = new SnapshotWriter(tree, [[SESSION, SESSION_TIMEOUT]], tree.lastProcessedZxid, config);
+  const closeAfterParent = () =>
+    writer.nodeCount === 2 && tree.ephemeralCount > 0 && write({ type: OpCode.closeSession, paths: [] });
+  expect(writeSnapshot(disk, writer, 1, closeAfterParent)).toBeFalsy();
+  const dataDir = temporaryDirectory("data");
+  mkdirSync(join(dataDir, "version-2"));
+  for (const [name, bytes] of storage.files()) writeFileSync(join(dataDir, "version-2", basename(name)), bytes);
+  return dataDir;
+}
+
+test.each([OURS, "apache"] as const)(
+  "%s replays a closeSession without paths over our snapshot exactly",
+  async (by) => {
+    const server = await start(by, withUnlistedClose(), "none");
+    await using zk = await connect(server.address);
+    expect(await zk.exists("/p")).toMatchObject({ pzxid: 5, numChildren: 0, cversion: 4 });
+    expect(server.log()).not.toMatch(/digest.*(mismatch|not match)/i);
+  },
+);
 
 function zxidOf(name: string): number {
   return Number.parseInt(name.split(".")[1]!, 16);

@@ -20,6 +20,7 @@ import { CONFIG_PATH } from "../../tree/paths.ts";
 import { PreorderCursor } from "../../tree/preorder-cursor.ts";
 import { largerThanAllowed } from "../disk/files.ts";
 import { NODE_FIXED_BYTES, TERMINATOR } from "../disk/formats.ts";
+import { ClosedEphemerals } from "./closed-ephemerals.ts";
 
 export class SnapshotBodyWriter {
   nodeCount = 0;
@@ -27,6 +28,7 @@ export class SnapshotBodyWriter {
   readonly #sessions: readonly (readonly [SessionId, Millis])[];
   readonly #acls: readonly (readonly [number, readonly Acl[]])[];
   readonly #cursor: PreorderCursor;
+  readonly #closed: ClosedEphemerals;
   /** The last txn applied when the walk began, and the ids of the ACLs that existed then. */
   readonly #begunAt: Zxid;
   readonly #aclIds: ReadonlySet<number>;
@@ -46,7 +48,12 @@ export class SnapshotBodyWriter {
     this.#aclIds = new Set(this.#acls.map(([id]) => id));
     this.#config = tree.find(CONFIG_PATH);
     this.#configAcl = this.#config === NO_NODE ? OPEN_ACL_ID : tree.aclId(this.#config);
+    this.#closed = new ClosedEphemerals(tree);
     this.#cursor = new PreorderCursor(tree);
+    this.#cursor.onUnlistedDelete = (node) => {
+      // Replay creates a newer node before it closes the session.
+      if (tree.czxid(node) <= this.#begunAt) this.#closed.onDeleting(node, this.#aclIdOf(node));
+    };
   }
 
   /** Writes about one record more. False once the terminator has been written. */
@@ -110,6 +117,7 @@ export class SnapshotBodyWriter {
   #nextNode(w: Writer): boolean {
     const tree = this.#tree;
     const node = this.#cursor.next();
+    this.nodeCount += this.#closed.writeBefore(w, node);
     if (node === NO_NODE) {
       w.string(TERMINATOR);
       this.#phase = "done";
@@ -120,10 +128,15 @@ export class SnapshotBodyWriter {
       return true;
     }
     this.nodeCount++;
-    const acl = tree.aclId(node);
-    const substitute = node === this.#config && tree.aversion(node) === 0 ? this.#configAcl : OPEN_ACL_ID;
-    tree.writeSnapshotNode(w, node, this.#aclIds.has(acl) ? acl : substitute);
+    this.#closed.onWritten(node);
+    tree.writeSnapshotNode(w, node, this.#aclIdOf(node));
     return true;
+  }
+
+  #aclIdOf(node: NodeRef): number {
+    const acl = this.#tree.aclId(node);
+    if (this.#aclIds.has(acl)) return acl;
+    return node === this.#config && this.#tree.aversion(node) === 0 ? this.#configAcl : OPEN_ACL_ID;
   }
 }
 

@@ -12,7 +12,8 @@ import { LINEAGE_FILE } from "../../../core/storage/disk/files.ts";
 import { COMMIT_FILE } from "../../../core/storage/member/commit-record.ts";
 import { intAt } from "../../../core/storage/snapshot/snapshot-body.ts";
 import { SnapshotReader } from "../../../core/storage/snapshot/snapshot-reader.ts";
-import { NO_NODE } from "../../../core/tree/data-tree.ts";
+import type { DataTree } from "../../../core/tree/data-tree.ts";
+import { NO_LISTENER, NO_NODE } from "../../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import { nameOf } from "../../base/names.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
@@ -166,7 +167,22 @@ export class FileContents implements Checker {
     const isLater = (n: ReturnType<typeof tree.find>): boolean =>
       n !== NO_NODE && Math.max(tree.mzxid(n), tree.pzxid(n)) > until;
     const later = [...model.nodes.keys()].find((path) => path !== CONFIG_PATH && isLater(tree.find(path)));
-    return later && finding`${{ path: later }} has a change after ${{ zxid: until }}`;
+    if (later !== undefined) return finding`${{ path: later }} has a change after ${{ zxid: until }}`;
+    return this.#wrongAfterReplay(host, tree, zxid, until);
+  }
+
+  /** A fuzzy snapshot is exact after the txns up to `until`. If not all of them are known, only a recovery shows that. */
+  #wrongAfterReplay(host: string, tree: DataTree, zxid: number, until: number): Finding | undefined {
+    const { disks, histories } = this.#run;
+    if (until === Infinity || disks.mayBeFuzzy(host, until)) return undefined;
+    for (let next = zxid + 1; next <= until; next++) {
+      const bytes = histories.txnOf(host, next);
+      const entry = bytes && readTxnEntry(new Reader(bytes));
+      if (entry === undefined) return undefined;
+      tree.apply(entry.header, entry.txn, NO_LISTENER);
+    }
+    const difference = histories.modelAt(host, until)?.difference(tree, CONFIG_PATH);
+    return difference && finding`after a replay up to ${{ zxid: until }}, ${difference}`;
   }
 }
 

@@ -46,7 +46,7 @@ export function rulesOf({ config, ensemble, faults, limits, clients }: Scenario)
     neverUsedMax: config.containerMaxNeverUsedInterval ?? 0,
     localSessions: ensemble.localSessionsEnabled ?? false,
     limitsMultiRead: limits?.multiReadReplyMaxBytes !== undefined,
-    juteMaxBuffer: config.juteMaxBuffer,
+    closeSessionPathBytes: limits?.closeSessionPathBytes ?? config.juteMaxBuffer,
     firstCounter: ensemble.initialCounter ?? 0,
   };
 }
@@ -94,7 +94,7 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
       if (early !== undefined)
         report("data model", finding`${{ zxid }} removes ${{ path: entry.txn.path }}, which ${early}`);
     }
-    const wrong = model.apply(entry, options.juteMaxBuffer ?? DEFAULT_SERVER_CONFIG.juteMaxBuffer);
+    const wrong = model.apply(entry, options.closeSessionPathBytes ?? DEFAULT_SERVER_CONFIG.juteMaxBuffer);
     if (wrong !== undefined) report("E1", finding`the history is inconsistent at ${{ zxid }}: ${wrong}`);
     writes.after(entry);
   }

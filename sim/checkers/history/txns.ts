@@ -68,6 +68,7 @@ export interface HistoryOptions extends Rules {
   readonly diskFaultAt?: Micros;
   /** The restores among the txns, in order. */
   readonly restored?: readonly Restored[];
-  readonly juteMaxBuffer?: number | undefined;
+  /** The room for the paths that a closeSession lists. */
+  readonly closeSessionPathBytes?: number | undefined;
   readonly report: ReportViolation;
 }

@@ -359,4 +359,8 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "snapshot-is-due-at-a-txn-that-a-full-disk-loses": {
     bug: patch("F3", "core/server/standalone.js", "this.#serving.role.snapshots.makeUp(cx)", "undefined"),
   },
+  // The closeSession does not list that parent's ephemeral, so replay needs the node itself.
+  "session-ends-below-a-parent-that-a-snapshot-has": {
+    bug: patch("F6", "core/tree/apply-txn.js", "state.cursors.onUnlistedDelete(n)", "undefined"),
+  },
 };
