@@ -347,7 +347,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A member without its lineage belongs to its ensemble, although the second leader's clock is behind the first's.
   "lineage-is-lost-after-a-leader-with-a-slow-clock": {
-    bug: patch("L1", "core/storage/member/evidence.js", "identity.beganEmpty && isSkewed", "false"),
+    bug: patch("L1", "core/storage/member/evidence.js", "(«isSkewed» || isUnused)", "false"),
   },
   "only-voter-needs-observers-that-ask-too-seldom": {
     bug: patch("L1", "core/election/election.js", '«role === "leading"» ? view.voters()', "false"),
@@ -360,5 +360,12 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   "newest-snapshot-of-an-observer-without-log-is-removed": {
     bug: patch("D4", "core/storage/lost-files/rewrite.js", "Math.min(zxid, applied)", "0"),
+  },
+  "snapshot-is-due-at-a-txn-that-a-full-disk-loses": {
+    bug: patch("F3", "core/server/standalone.js", "this.#serving.role.snapshots.makeUp(cx)", "undefined"),
+  },
+  // The closeSession does not list that parent's ephemeral, so replay needs the node itself.
+  "session-ends-below-a-parent-that-a-snapshot-has": {
+    bug: patch("F6", "core/tree/apply-txn.js", "state.cursors.onUnlistedDelete(n)", "undefined"),
   },
 };
