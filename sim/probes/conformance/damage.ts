@@ -7,6 +7,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { baseNameOf, REWRITE_NOTE } from "../../../core/storage/disk/files.ts";
+import { COMMIT_FILE } from "../../../core/storage/member/commit-record.ts";
 import { pick } from "../../base/random.ts";
 import { expectBytes, expectEqual, expectThat } from "../expect.ts";
 import { jute } from "../jute.ts";
@@ -56,6 +57,10 @@ const flipIn = (index: number, from: number, to: number) =>
 const zeroedEntries = (from: number, to: number, more = 0) =>
   inLog(({ bytes, entry }) => bytes.fill(0, entry(from), entry(to) + more));
 const zeroedSector = inLog(({ bytes }) => bytes.fill(0, 512, 1024));
+/** The change stands for writes that were never synced, and a member records only a durable txn as committed. */
+const unsynced =
+  (change: (target: Target) => Changes) =>
+  (target: Target): Changes => ({ ...change(target), [COMMIT_FILE]: undefined });
 const inSnapshots =
   (change: (bytes: Uint8Array, bed: Testbed) => Uint8Array | undefined, newest = Infinity) =>
   ({ bed }: Target): Changes => {
@@ -79,8 +84,8 @@ const CASES: readonly Case[] = [
   ["a zeroed entry", "repaired", zeroedEntries(2, 3)],
   ["a zeroed sector", "repaired", zeroedSector],
   ["zeros that reach into the last entry", "repaired", zeroedEntries(3, 5, 50)],
-  [`a zeroed entry ${POWER}`, "tolerated", zeroedEntries(2, 3), "tornTailCut"],
-  [`a zeroed sector ${POWER}`, "tolerated", zeroedSector, "tornTailCut"],
+  [`a zeroed entry ${POWER}`, "tolerated", unsynced(zeroedEntries(2, 3)), "tornTailCut"],
+  [`a zeroed sector ${POWER}`, "tolerated", unsynced(zeroedSector), "tornTailCut"],
   // A marker file shows that the log's first txn was durable.
   [`a zeroed first sector ${POWER}`, "repaired", inLog(({ bytes }) => bytes.fill(0, 0, 512))],
   [
@@ -94,7 +99,7 @@ const CASES: readonly Case[] = [
   [
     "a partial last entry",
     "tolerated",
-    inLog(({ bed, bytes, entry }) => bytes.slice(0, entry(5) + bed.prng.below(60))),
+    unsynced(inLog(({ bed, bytes, entry }) => bytes.slice(0, entry(5) + bed.prng.below(60)))),
   ],
   ["a copy of a log", "tolerated", ({ log, bytes }) => ({ [`${log}.copy`]: bytes }), OF_ITS_FILE],
   ["an empty log", "tolerated", (target) => ({ [logAfter(target.log, 6)]: "" }), OF_ITS_FILE],
