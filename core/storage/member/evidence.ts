@@ -158,11 +158,6 @@ export function isBeforeStart({ beganEmpty, since }: Identity, wall: Millis): bo
   return beganEmpty && wall < since;
 }
 
-/** Whether a clock shows a time before the ensemble began empty. */
-export function isBeforeStart({ beganEmpty, since }: Identity, wall: Millis): boolean {
-  return beganEmpty && wall < since;
-}
-
 /** After an online restore the ensemble is the same, but its data may be older than its start. */
 export function restoredIdentity({ id, since }: Identity, tree: DataTree): Identity {
   return { id, beganEmpty: false, since: Math.min(identityOf(tree).since, since) };
