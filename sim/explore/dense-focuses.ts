@@ -51,7 +51,7 @@ const SET_DATA_BYTES = 23;
 
 export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
   "fuzzy snapshots": (prng) => ({
-    config: { snapCount: 4 + prng.below(20), closeSessionTxnEnabled: true },
+    config: { snapCount: 4 + prng.below(20) },
     limits: { snapshotNodesPerEvent: 1 + prng.below(2) },
     extraNodes: prng.below(12),
     acts: ["replace", "family", "setACL", "visit"],
@@ -131,7 +131,6 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     },
   }),
   "SNAP under writes": (prng) => ({
-    config: { closeSessionTxnEnabled: true },
     ensemble: { snapshotSizeFactor: -1 },
     limits: { committedTxns: 1 + prng.below(8), catchUpBytesPerEvent: 100 },
     isNarrow: true,
