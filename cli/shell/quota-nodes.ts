@@ -46,7 +46,7 @@ export async function commit({ zk, signal }: Client, plan: () => Promise<WriteOp
 
 export async function readQuota(client: Client, path: string): Promise<Quota> {
   const node = path === "/" ? QUOTA_PATH : QUOTA_PATH + path;
-  // Limits first: whoever creates them also creates the stats, so those cannot then seem to be missing.
+  // Limits first: the command that creates them also creates the stats, so those cannot then seem to be missing.
   const limits = await readNode(client, node + LIMITS);
   return { node, limits, stats: await readNode(client, node + STATS) };
 }
@@ -92,11 +92,11 @@ async function missingParents({ zk, signal }: Client, node: string): Promise<Wri
 }
 
 /** The writes that delete as much of the quota as exists, apart from its parents. */
-export function writesToDelete({ node, limits, stats }: Quota): WriteOperation[] {
-  return [...(limits ? [LIMITS] : []), ...(stats ? [STATS] : [])].map((name) => ({
-    type: "delete",
-    path: node + name,
-  }));
+export async function writesToDelete({ zk, signal }: Client, node: string): Promise<WriteOperation[]> {
+  const deletes: WriteOperation[] = [];
+  for (const path of [node + LIMITS, node + STATS])
+    if ((await zk.exists(path, { signal })) !== null) deletes.push({ type: "delete", path });
+  return deletes;
 }
 
 /** Deletes `node` and its ancestors, up to the first that leads to another quota. False if it has deleted none. */

@@ -40,12 +40,12 @@ async function setQuota(context: CommandContext, call: Arguments): Promise<Resul
   if (Number(text) < least) throw new CommandError(`the quota must be at least ${least}; use delquota to remove it`);
   await refusePath(context, path);
   await commit(context, async () => {
-    const excluding = await exclusion(context);
-    await refuseNesting(context, path);
     const quota = await readQuota(context, path);
+    const excluding = quota.limits === undefined ? [await exclusion(context)] : [];
+    await refuseNesting(context, path);
     const present = quota.limits?.numbers ?? Object.keys(QUOTA_FLAGS).map((each) => limitOf(each, -1));
     const writes = await writesToSet(context, quota, new Map([...present, limitOf(flag, Number(text))]));
-    return quota.limits === undefined ? [excluding, ...writes] : writes;
+    return [...excluding, ...writes];
   });
   return DONE;
 }
@@ -88,9 +88,14 @@ async function refuseNesting({ zk, signal }: Client, path: string): Promise<void
 
 async function deleteQuota(context: CommandContext, call: Arguments): Promise<Result> {
   const path = call.words[0]!;
-  const mayExist = path !== "/" && reservedNameIn(path) === undefined;
+  const reserved = reservedNameIn(path);
+  if (reserved !== undefined)
+    throw new CommandError(
+      `a path with the name ${reserved} cannot have a quota. To see what is there: ls -R ${QUOTA_PATH}`,
+    );
   const hasExisted =
-    mayExist && (await (call.flags.size > 0 ? deleteLimits(context, path, call.flags) : deleteNodes(context, path)));
+    path !== "/" &&
+    (await (call.flags.size > 0 ? deleteLimits(context, path, call.flags) : deleteNodes(context, path)));
   if (!hasExisted) throw new CommandError(`quota for ${path} does not exist.`);
   return DONE;
 }
@@ -105,7 +110,7 @@ function deleteLimits(client: Client, path: string, flags: Iterable<string>): Pr
 
 /** The parents go afterwards. Within the multi, two commands could each keep a parent for the other's quota. */
 async function deleteNodes(client: Client, path: string): Promise<boolean> {
-  const hadNodes = await commit(client, async () => writesToDelete(await readQuota(client, path)));
+  const hadNodes = await commit(client, () => writesToDelete(client, QUOTA_PATH + path));
   return (await deleteEmptyParents(client, QUOTA_PATH + path)) || hadNodes;
 }
 

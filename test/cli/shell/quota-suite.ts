@@ -97,8 +97,9 @@ export function testQuotaCommands(address: () => string): void {
 
   test("delquota leaves the quotas of other paths, and their parents", async () => {
     await run(`setquota -N 3 ${PATH}`);
-    for (const path of ["/tenant", "/tenant/other", `${PATH}/below`, `${PATH}/zookeeper_stats`, "/", "tenant"])
+    for (const path of ["/tenant", "/tenant/other", `${PATH}/below`, "/", "tenant"])
       expect(await run(`delquota ${path}`)).toEqual([`quota for ${path} does not exist.`, "exit 1"]);
+    expect(await run(`delquota ${PATH}/zookeeper_stats`)).toEqual([expect.stringMatching(/cannot have a/), "exit 1"]);
     expect(await fill(zk, PATH)).toBe(3);
   });
 
