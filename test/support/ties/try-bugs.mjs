@@ -4,7 +4,7 @@ import { register } from "node:module";
 
 /** A change of the simulator moves the latencies of a seed, so these are tried after the scenario's own. */
 const OTHER_SEEDS = Array.from({ length: 20 }, (_, i) => i + 1);
-/** Those of a default campaign. */
+/** A campaign with the default options has to find such a bug within so many seeds. */
 const CAMPAIGN_SEEDS = 50;
 
 const trials = JSON.parse(readFileSync(0, "utf8"));
