@@ -38,9 +38,9 @@ function member(kept = 9, committed = 8, snapshotAt?: number) {
   );
 }
 
-test("last commit: a log of any earlier state is damaged exactly if it lacks the recorded txn", () => {
+test("last commit: a log of any earlier state is damaged exactly if it lacks the recorded txn", async () => {
   const counter = fc.integer({ min: 1, max: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(counter, counter, fc.constantFrom(MEMBER, configWith()), (kept, committed, config) => {
       const missing = `ends with 0x10000000${kept}, but this server had committed 0x10000000${committed}`;
       expect(recover(diskOf({}, member(kept, committed)), config)).toMatchObject(
