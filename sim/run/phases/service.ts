@@ -10,6 +10,7 @@ import { Script } from "../../workload/program.ts";
 import type { Step } from "../../workload/steps.ts";
 import type { Run } from "../run.ts";
 import { SKIPPED } from "./skipped.ts";
+import type { Micros } from "../../base/time.ts";
 import { finding } from "../../base/finding.ts";
 
 /** How long other servers may take for a client's requests. A learner is paused for longer. */
@@ -113,6 +114,7 @@ function sendRequests(
   if (run.isOver) return undefined;
   const epoch = run.checkers.epochs.newest;
   const refusals = run.crossings.timesOf("largeRequestMaxBytes");
+  const [throttled, began] = [run.crossings.timesOf("requestThrottleLimit"), run.history.now];
   const expected = asking.map((i) => {
     const client = run.clients[i]!;
     const steps = given ?? livenessSteps(i, run.scenario.ensemble);
@@ -123,10 +125,24 @@ function sendRequests(
   run.runUntil(within, () => asking.every((i) => run.clients[i]!.settled));
   const missed = asking.find((i, k) => run.clients[i]!.answered < expected[k]!);
   if (missed === undefined || hasEnded(run, epoch)) return undefined;
-  if (asking.length === 1 || run.crossings.timesOf("largeRequestMaxBytes") === refusals) return `client${missed + 1}`;
-  // A server refuses large requests that arrive together, as configured (limit: refused-requests). It must serve each
+  const client = `client${missed + 1}`;
+  const wasRefused = run.crossings.timesOf("largeRequestMaxBytes") > refusals;
+  const wasQueued = run.crossings.timesOf("requestThrottleLimit") > throttled && gaveUpBehindOthers(run, client, began);
+  if (asking.length === 1 || !(wasRefused || wasQueued)) return client;
+  // A server refuses or queues requests that arrive together, as configured (limit: refused-requests). It must serve each
   // client alone.
   return asking.map((i) => sendRequests(run, [i], within, given)).find((client) => client !== undefined);
+}
+
+/** Whether the client has timed out since `began`, and its server has spent most of that time answering other clients. */
+function gaveUpBehindOthers({ history }: Run, client: string, began: Micros): boolean {
+  const timeout = history.timeouts.find((one) => one.client === client && one.to >= began);
+  if (timeout === undefined) return false;
+  const halfway = (began + timeout.to) / 2;
+  return history.calls.some(
+    (call) =>
+      call.client !== client && call.server === timeout.server && call.answered > halfway && call.answered < Infinity,
+  );
 }
 
 /** A request may get no reply when an epoch ends (limit: elections). One that has run out of zxids must end soon. */

@@ -280,4 +280,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "obstacle-returns-with-another-id": {
     bug: patch("E4", "sim/checkers/steps/key-facts.js", "host.hasAnotherId === true", "false"),
   },
+  "client-times-out-behind-the-throttle": {
+    bug: patch("L9", "sim/run/phases/service.js", "(wasRefused || «wasQueued»)", "false"),
+  },
 };
