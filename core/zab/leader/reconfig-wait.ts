@@ -70,14 +70,19 @@ export class ReconfigWait {
     submit: Waiting["submit"],
   ): void {
     const { config, ensemble, state } = this.#host;
+    const isOfSession = (one: Request): boolean => one.type === OpCode.reconfig && one.session === request.session;
+    // The waiting requests of an expired session fail. Its end comes first, so that no log has only their failure.
+    const isExpiry = request.type === OpCode.closeSession && link === undefined && request.origin === undefined;
+    if (isExpiry) {
+      submit(cx, body!);
+      return this.#queue.some((one) => isOfSession(one.request)) ? this.end(cx) : undefined;
+    }
     const [copy, lengthMax] = [new Uint8Array(body?.bytes.subarray(body.offset, body.end) ?? []), body?.lengthMax];
     const bytes = REQUEST_WORK + copy.length;
     const until = cx.now + ensemble.initLimit * config.tickTime;
     this.#queue.push({ request, link, body: () => new Reader(copy, 0, copy.length, lengthMax), bytes, until, submit });
     this.#bytes += bytes;
-    const isOwn = this.#queue.some(
-      (one) => one.request.type === OpCode.reconfig && one.request.session === request.session,
-    );
+    const isOwn = this.#queue.some((one) => isOfSession(one.request));
     const isFull = this.#queue.length > 1 && this.#bytes > BUDGET_SHARE * state.limits.writesInFlightBytes;
     if (isFull || (isOwn && request.type === OpCode.closeSession)) return this.end(cx);
     // That client's pings wait too. With the shortest session timeout, it gives them two thirds of a tick.

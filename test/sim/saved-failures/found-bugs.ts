@@ -368,4 +368,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "session-ends-below-a-parent-that-a-snapshot-has": {
     bug: patch("F6", "core/tree/apply-txn.js", "state.cursors.onUnlistedDelete(n)", "undefined"),
   },
+  "session-expires-behind-its-held-reconfig": {
+    bug: patch("E2", "core/zab/leader/reconfig-wait.js", "if («isExpiry»)", "false"),
+  },
 };
