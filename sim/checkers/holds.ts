@@ -66,7 +66,8 @@ class Member {
 /** The time between two of a member's epochs. */
 interface Gap {
   readonly epoch: number;
-  readonly role: RoleName;
+  /** It has been an observer in that epoch or since, even one that has not served. */
+  hasObserved: boolean;
   readonly since: Millis;
   /** How many txns the member had applied by then. */
   readonly applied: number;
@@ -106,6 +107,7 @@ export class Holds implements Observer, Inspector {
     const member = this.#members.of(host);
     const gap = member.gaps.at(-1);
     if (role === "readonly") return this.#excuse(host);
+    if (role === "observing" && gap !== undefined) gap.hasObserved = true;
     if (epoch === 0) return member.epoch > 0 ? this.#begin(host, member) : undefined;
     const servedAt = this.#setup.clockOf(host);
     Object.assign(member, { epoch, role, servedAt, confirmedAt: servedAt, leaves: false, hasLostQuorum: false });
@@ -124,7 +126,7 @@ export class Holds implements Observer, Inspector {
     const open = [...contacts.of(host)].filter((one) => one.isGranted && isOpen(one) && one.openedAt > exitedAt);
     member.gaps.push({
       epoch: member.epoch,
-      role: member.role,
+      hasObserved: member.role === "observing",
       since: clockOf(host),
       applied: member.applied.length,
       confirmedAt: member.keptFrom ?? member.confirmedAt,
@@ -253,7 +255,7 @@ export class Holds implements Observer, Inspector {
     if (gap.closesAll || clockOf(host) >= this.#endOfHold(host, gap, contact, gap.confirmedAt)) return true;
     // An observer that has to keep a log from now on begins it with a snapshot, as after SNAP.
     const keepsLog = view.isVoter(myId) || role?.kind === "following";
-    if (gap.role === "observing" && !ensemble.observerLogs && keepsLog) return true;
+    if (gap.hasObserved && !ensemble.observerLogs && keepsLog) return true;
     if (contact.closesSession || isGivenUp(gap, contact) || (gap.isOver && contact.unrepeatable.size > 0)) return true;
     const wasNeverHeld = gap.open.get(contact) === undefined;
     if (wasNeverHeld && config.requestThrottleLimit > 0 && contact.unanswered > 0) return true;

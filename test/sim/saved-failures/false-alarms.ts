@@ -283,4 +283,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
   "client-times-out-behind-the-throttle": {
     bug: patch("L9", "sim/run/phases/service.js", "(wasRefused || «wasQueued»)", "false"),
   },
+  "follower-observes-without-a-log-during-its-hold": {
+    bug: patch("L13", "sim/checkers/holds.js", 'role === "observing" && gap !== undefined', "false"),
+  },
 };
